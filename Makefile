@@ -67,7 +67,7 @@ SUMMARY := test/summary.sh
 # The stages of the gate. The two halves share nothing, so that two machines can run one each.
 GO_ONLY := test-unit test-models test-binary
 GATE_1  := test-slow test-pack
-GATE_2  := test-agents test-services test-deadlines test-clusters test-fleet test-hosts-short test-chart
+GATE_2  := test-agents test-services test-deadlines test-clusters test-fleet test-hosts-short test-chart test-round-trips
 .PHONY: $(GO_ONLY) $(GATE_1) $(GATE_2)
 
 # These need only Go too, but would add a minute to `make test`. test-slow runs them.
@@ -117,7 +117,7 @@ test-deadlines: gate-deps
 test-clusters: gate-deps
 	GOGC=200 $(IN_MEMORY) $(STAGE_TESTS) -parallel 3
 
-test-fleet: gate-deps
+test-fleet test-round-trips: gate-deps
 	$(TIMED) $(STAGE_TESTS)
 
 sim: ## 100,000 simulated schedules

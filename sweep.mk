@@ -1,6 +1,6 @@
 # The sweep: the tests of the integration tier that the gate leaves out, and those that do not
 # repeat exactly. Each part must take at most 25 minutes on two cores. test/stages.txt selects the tests.
-SWEEP_PARTS := 1 2 3 4 5 6 7
+SWEEP_PARTS := 1 2 3 4 5 6 7 8
 PART        ?= $(SWEEP_PARTS)
 
 sweep.1 := planted sweep-schedules sweep-models sweep-mutants sweep-chaos sweep-undelete
@@ -10,13 +10,14 @@ sweep.4 := sweep-clusters-1
 sweep.5 := sweep-clusters-2
 sweep.6 := sweep-clusters-3 sweep-account
 sweep.7 := sweep-moments
+sweep.8 := sweep-round-trips
 
-stages-of = $(foreach p,$(1),$(or $(sweep.$(p)),$(error PART=$(p): want a number from 1 to 7)))
+stages-of = $(foreach p,$(1),$(or $(sweep.$(p)),$(error PART=$(p): want a number from 1 to 8)))
 
 .PHONY: sweep sweep-deps $(call stages-of,$(SWEEP_PARTS))
 
-sweep: ## one PART of the tests that CI leaves out, or all seven
-	$(if $(call stages-of,$(PART)),,$(error PART is empty: want a number from 1 to 7))
+sweep: ## one PART of the tests that CI leaves out, or all eight
+	$(if $(call stages-of,$(PART)),,$(error PART is empty: want a number from 1 to 8))
 	$(SUMMARY) $(MAKE) $(IN_TURN) sweep-deps $(call stages-of,$(PART))
 
 # A stage, and no prerequisite, so that the others still run if an installation fails.
@@ -57,7 +58,7 @@ sweep-store: test-deps
 sweep-site: test-deps
 	$(TIMED) $(MAKE) --no-print-directory site
 
-sweep-account sweep-fleet sweep-undelete: test-deps
+sweep-account sweep-fleet sweep-undelete sweep-round-trips: test-deps
 	$(TIMED) $(SWEEP) -p 1 -parallel 2
 
 sweep-deadlines sweep-moments: test-deps

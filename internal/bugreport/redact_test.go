@@ -22,6 +22,8 @@ func TestText(t *testing.T) {
 		"etcd://h:2379/SECRET failed":                                               "etcd://h:2379/[omitted] failed",
 		"exec:///bin/peers?arg=SECRET#SECRET":                                       "exec:///bin/peers?arg=[omitted]",
 		`order: rewind --prefix '"SECRET\xff"' --quoted --at 5 --into SECRET, by x`: "order: rewind --prefix [omitted]",
+		"quorate rewind secret/SECRET -n SECRET --at 5":                             "quorate rewind [omitted]",
+		"quorate rewind --at history=1/0":                                           "quorate rewind --at history=1/0",
 		"quorate rewind --prefix=-SECRET\nSECRET":                                   "quorate rewind --prefix [omitted]",
 		`range key:"SE\"CRET" took too long`:                                        "range key:[omitted] took too long",
 		`cut short: key:"SECR\`:                                                     "cut short: key:[omitted]",

@@ -48,7 +48,7 @@ func (c *cascade) candidates() (all []candidate, _ error) {
 		return nil, fmt.Errorf("%s was missing or already terminating at revision %d; give --at with a point at which it was whole", ref, c.root.state.Revision)
 	}
 	seen := map[Name]bool{c.root.Name: true}
-	var others []candidate // count only if they are not taken after all
+	others := c.encryptedOrphans() // count only if they are not taken after all
 	for queue := []Name{c.root.Name}; len(queue) > 0; queue = queue[1:] {
 		o := c.candidate(queue[0])
 		taken, doubtful := c.cleanupOf(&o)

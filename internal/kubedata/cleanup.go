@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
@@ -32,7 +34,7 @@ func (f *finder) suspects(roots []root) (all []suspect) {
 			takers = append(takers, d)
 		}
 		isByKubernetes := d.routine != "" || d.Path == volumes || f.isPruned(d) || f.cause(d) != nil
-		isByHelm := d.partOf != nil || d.Path == releases || isRecord(d.Name)
+		isByHelm := d.partOf != nil && !d.Opaque || d.Path == releases || isRecord(d.Name)
 		if !isByKubernetes && !isByHelm && !d.putBack {
 			unexplained = append(unexplained, d)
 		}
@@ -126,6 +128,34 @@ func (c *cascade) cleanupOf(o *candidate) (taken []Name, doubtful []candidate) {
 		doubtful = append(doubtful, candidate{Name: s.Name, Optional: true, outcome: outcome{Action: LeftOut, Note: why + "; to bring it back, name it too", Missing: isLikely}})
 	}
 	return taken, doubtful
+}
+
+// shrinking is an update that made an encrypted object shorter, as the loss of an owner does.
+type shrinking struct {
+	Name
+	at cluster.Point
+}
+
+func (ds *deletions) hearEncrypted(c keytable.Change, at func() cluster.Point) {
+	if !isEncrypted(c.Value) || c.PutBack {
+		return
+	}
+	if n, _ := ds.parse(c.Key); isPlainData(n) && !isRecord(n) && len(c.Previous().GetValue()) > len(c.Value) {
+		ds.shrunk = append(ds.shrunk, shrinking{n, at()})
+	}
+}
+
+// encryptedOrphans names the objects that may have lost the root as their owner. quorate cannot edit them.
+func (c *cascade) encryptedOrphans() (all []candidate) {
+	for _, s := range c.shrunk {
+		isDuring := comparePoints(s.at, c.root.first()) > 0 && s.at.Time.Sub(c.root.last()) < settle
+		if isDuring && s.Namespace == c.root.Namespace && c.existed(s.Name) {
+			note := fmt.Sprintf("it is encrypted, and seems to have lost its owner %s; to get that back, with its content of that time, run `quorate rewind %s --at %s`",
+				c.ref(c.root.Name).Short(), c.ref(s.Name), c.root.state.At())
+			all = append(all, candidate{Name: s.Name, header: c.header(s.Name), outcome: outcome{Action: Exists, Note: note, Missing: true}, Outlived: true, Created: c.get(s.Name).GetCreateRevision()})
+		}
+	}
+	return all
 }
 
 // encryptedBeside returns the encrypted objects in the namespaces of the deleted workloads and

@@ -53,7 +53,7 @@ func TestCleanup(t *testing.T) {
 			r.put(widget, byOperator)
 			r.put(dbClaim, byPerson)
 			r.cleansUp(widget, dbClaim)
-			r.undelete("wd/widget", "", "cannot come back: persistentvolumeclaim/data-db-0 -n shop does not exist")
+			r.undelete("wd/widget", "", "cannot come back: its operator might replace persistentvolumeclaim/data-db-0")
 			r.put(dbClaim, newUID)
 			r.undelete("wd/widget", "widget", allBack)
 		},
@@ -67,6 +67,17 @@ func TestCleanup(t *testing.T) {
 			r.cleansUp(widget+"-2", others[0], others[2])
 			r.del(claim, widget, "configmaps/shop/widget")
 			r.undelete("wd/widget", "widget-data | widget", allBack)
+		},
+		"an encrypted dependent after a key rotation is no part of an uninstall": func(r *rig) {
+			r.put(widget)
+			r.encrypt(secret)
+			h := helm{rig: r, encrypts: true}
+			h.deploy(1)
+			r.hours(1)
+			h.set(1, "deployed")
+			r.del(widget, secret)
+			r.lists("widget.example.org/widget", "secret/widget")
+			r.undelete("wd/widget", "widget widget", allBack)
 		},
 		"a cancellation is not held back": func(r *rig) {
 			r.put(widget, byOperator)
@@ -103,6 +114,20 @@ func TestOwnersComeBack(t *testing.T) {
 			orphaned(r)
 			r.undelete("wd/widget", "widget | pause | data-db-0", "Created:1", "Adopted:1", allBack)
 			r.isOwnedBy(dbClaim, widget)
+			r.undelete("wd/widget", "", allBack)
+		},
+		"to an encrypted orphan, by the command that is printed": func(r *rig) {
+			const secret = "secrets/shop/password"
+			r.put(widget)
+			r.encrypt(secret)
+			at := r.now()
+			r.mark(widget, "orphan")
+			r.write(r.prefix+secret, []byte(withKey))
+			r.del(widget)
+			r.undelete("wd/widget", "widget", "Missing:[secret/password", "`quorate rewind secret/password -n shop --at "+at.At())
+			r.query.Rewind = true
+			r.undeleteAt(at, "secret/password", "password", allBack)
+			r.query.Rewind = false
 			r.undelete("wd/widget", "", allBack)
 		},
 		"not if the owner goes again": func(r *rig) {

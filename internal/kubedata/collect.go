@@ -28,7 +28,7 @@ type candidate struct {
 	Expires      bool          // it is a Job with a time to live
 	State        cluster.Point // that it is read from
 	Created      int64         // revision
-	Needs        []Name        // its namespace and its CRD
+	Needs        []Name        // its namespace, its CRD, and the claims and Secrets that its operator may have deleted
 	Claims       []Name        // of a StatefulSet: those of its claims that have existed
 	Offset, Size int64         // of its value
 
@@ -131,7 +131,7 @@ func (c *collector) add(o candidate, value []byte) error {
 	if !seen {
 		at = len(c.found.Candidates)
 		c.places[o.Name], c.found.Candidates = at, append(c.found.Candidates, o)
-	} else if earlier := &c.found.Candidates[at]; earlier.Action == Create || o.Action != Create {
+	} else if earlier := &c.found.Candidates[at]; earlier.Action == Create || o.Action != Create || o.Watched {
 		earlier.Named = earlier.Named || o.Named
 		return nil
 	} else if earlier.Outlived && earlier.UID == o.UID {

@@ -37,6 +37,8 @@ func (p *Plan) compare(ctx context.Context) {
 		} else if c.Outlived {
 			if c.now = p.live.header(ctx, c.Name); !c.isSame() || c.now.Terminating != nil {
 				c.outcome = outcome{Action: LeftOut, Note: "it outlived its owner, and was deleted later; to bring it back, name it"}
+			} else if c.now.UID == c.UID { // of an encrypted object, that is its bytes
+				c.outcome = outcome{Action: Exists}
 			}
 		}
 	}

@@ -66,6 +66,7 @@ type deletions struct {
 	Catalog
 	helm    helmLog
 	foreign []foreignDeletion
+	shrunk  []shrinking
 	asked   []string             // names to keep even if controllers make them again
 	of      map[Name][]*deletion // the oldest first
 	// replacedPods are the deleted Pods that a controller makes again. They are not in of.
@@ -78,6 +79,7 @@ func (ds *deletions) hear(c keytable.Change, at func() cluster.Point) {
 		return
 	}
 	ds.hearHelm(c, at)
+	ds.hearEncrypted(c, at)
 	isMarked := isTerminating(c.Value)
 	if !c.Deleted && !isMarked && !c.PutBack {
 		return

@@ -80,8 +80,12 @@ func (r releaseLog) sequelOf(i int) (first sequel) {
 			first, end = s, at
 		}
 	}
+	// A key rotation writes the record too, and an encrypted object may be of anything else.
+	isPurged := i+1 < len(r.changes) && r.changes[i+1].version == 0
 	for _, d := range r.members {
-		consider(d.first(), deletesObject)
+		if !d.Opaque || isPurged {
+			consider(d.first(), deletesObject)
+		}
 	}
 	for _, h := range r.helm.hooks {
 		switch {

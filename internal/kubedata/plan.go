@@ -163,7 +163,7 @@ func (p *Plan) blockOrphans(ctx context.Context) {
 		changed = false
 		for _, c := range p.where((*candidate).returns) {
 			if i := slices.IndexFunc(c.Needs, func(n Name) bool { return p.future(ctx, n) == nil }); i >= 0 {
-				p.blockFor(ctx, c, c.Needs[i], fmt.Sprintf("%s does not exist; undelete or create that first", p.live.ref(c.Needs[i])))
+				p.blockFor(ctx, c, c.Needs[i], p.needs(c.Needs[i]))
 			} else if p.isGarbage(ctx, c.Name, c.header, p.future) {
 				owner := p.live.owner(c.Name, c.Owners[0])
 				p.blockFor(ctx, c, owner, fmt.Sprintf("its owner %s is gone or was replaced, so Kubernetes would delete it again", p.live.ref(owner).Short()))
@@ -179,6 +179,14 @@ func (p *Plan) blockOrphans(ctx context.Context) {
 			changed = changed || !c.returns()
 		}
 	}
+}
+
+// needs says what to do about a missing object that another needs.
+func (p *Plan) needs(n Name) string {
+	if c := p.byName[n]; c != nil && !n.isContainer() {
+		return fmt.Sprintf("its operator might replace %s with a new one. That does not come back: %s. To go on without it, create it yourself first", p.live.ref(n), c.Note)
+	}
+	return fmt.Sprintf("%s does not exist; undelete or create that first", p.live.ref(n))
 }
 
 // blockFor blocks an object for lack of another, which is terminating or gone.

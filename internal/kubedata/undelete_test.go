@@ -121,7 +121,7 @@ func TestWhatComesBack(t *testing.T) {
 			r.undelete("wd/widget secret/password", "widget password")
 			r.holds("secrets/shop/password", before)
 			r.del(widget, "secrets/shop/password")
-			r.undelete("wd/widget", "", "left_out password: it was deleted right after", "cannot come back: secret/password -n shop does not exist")
+			r.undelete("wd/widget", "", "left_out password: it was deleted right after", "cannot come back: its operator might replace secret/password")
 		},
 		"an encrypted namespace, with --at": func(r *rig) {
 			r.encrypt("namespaces/shop")

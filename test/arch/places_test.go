@@ -76,7 +76,7 @@ func (s selection) has(test suite.Test, stage string) bool {
 func TestEveryTestHasAPlace(t *testing.T) {
 	tests, rules := readSuite(t)
 	gate, long, parts := selectionsOf(t, "test", "test-integration"), selectionsOf(t, "long"), map[string][]selection{}
-	for n := 1; n <= 7; n++ {
+	for n := 1; n <= 8; n++ {
 		parts[fmt.Sprint("make sweep PART=", n)] = selectionsOf(t, "sweep", fmt.Sprint("PART=", n))
 	}
 	var table []string

@@ -67,6 +67,17 @@ func (k kubeKeys) want(when string, want map[string]string) {
 	}
 }
 
+// collectGarbage deletes the probes of undelete, as the garbage collector does.
+func (k kubeKeys) collectGarbage() {
+	ctx, probe := k.r.t.Context(), k.prefix+"leases/kube-system/quorate-undelete"
+	puts := k.client.Watch(ctx, probe, clientv3.WithFilterDelete())
+	go func() {
+		for range puts {
+			_, _ = k.client.Delete(ctx, probe) // the command fails without it
+		}
+	}()
+}
+
 // deleteShop fills a namespace and deletes it in a controller's steps, between other deletions.
 // It calls halfway in the middle, and returns what etcd must hold after an undelete.
 func (k kubeKeys) deleteShop(halfway func()) map[string]string {
@@ -74,7 +85,10 @@ func (k kubeKeys) deleteShop(halfway func()) map[string]string {
 	k.put("namespaces/shop-2", "Namespace", "")
 	k.put("configmaps/shop/web", "ConfigMap", "")
 	k.put("rolebindings/shop/clerk", "RoleBinding", "")
-	k.r.put(k.client, k.prefix+"secrets/shop/till", "k8s:enc:aescbc:v1:first:\x00\xff\x80")
+	for _, namespace := range []string{"shop", "shop-2"} {
+		k.r.put(k.client, k.prefix+"secrets/"+namespace+"/till", "k8s:enc:aescbc:v1:first:\x00\xff\x80")
+	}
+	k.collectGarbage()
 	want := k.all()
 
 	k.put("rolebindings/shop/former", "RoleBinding", "")
@@ -210,4 +224,54 @@ func TestUndeleteAll(t *testing.T) {
 	if got := k.all(); len(got) != 6 { // each with a revision of its own
 		t.Errorf("after a rewind, etcd has %v", got)
 	}
+}
+
+// TestRewindObjects follows the manual's steps, and the undo that they print.
+func TestRewindObjects(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	_, names := r.backedUp(1)
+	leader, _ := r.led(names...)
+	k, agent := kubeKeys{r, r.client(names...), "/registry/"}, leader.agentFlag()
+	k.put("namespaces/shop", "Namespace", "")
+	for _, version := range []string{"good", "bad"} {
+		for _, name := range []string{"web", "web-admin"} {
+			k.put("configmaps/shop/"+name, "ConfigMap", fmt.Sprintf(`,"labels":{"is":%q},"managedFields":[{"manager":"%[1]s-tool"}]`, version))
+		}
+	}
+	edited := k.all()
+	listing := r.does("rewind", agent, "cm/web", "-n", "shop")
+	good := regexp.MustCompile(`(history=\S+) +good-tool +configmap/web -n shop\n.* bad-tool `).FindStringSubmatch(listing)
+	if good == nil {
+		t.Fatalf("the listing:\n%s", listing)
+	}
+	for text, args := range map[string][]string{
+		"need the names of objects": {"-n", "shop", "--at", good[1], "--yes"},
+		"missing flags: --at":       {"cm/web", "-n", "shop", "--yes"},
+		"either the names":          {"cm/web", "--prefix", "/registry/", "--at", good[1], "--yes"},
+		"check its name and its -n": {"cm/web", "--at", good[1], "--yes"},
+		"not confirmed":             {"cm/web", "-n", "shop", "--at", good[1]},
+		"2020-01-01":                {"cm/web", "-n", "shop", "--at", "2020-01-01T00:00:00Z", "--yes"},
+	} {
+		if _, errOut, code := r.quorate(append([]string{"rewind", agent}, args...)...); code == 0 || !strings.Contains(errOut, text) {
+			t.Errorf("%q: exit code %d, want %q in: %s", args, code, text, errOut)
+		}
+	}
+	k.want("after the refusals", edited)
+
+	out := r.does("rewind", agent, "cm/web", "-n", "shop", "--at", good[1], "--yes")
+	if got := k.all(); !strings.Contains(out, "-    is: bad\n+    is: good\n") || strings.Contains(got["configmaps/shop/web"], "bad") || strings.Contains(got["configmaps/shop/web-admin"], "good") {
+		t.Errorf("etcd has %v after:\n%s", got, out)
+	}
+	_, undo, _ := strings.Cut(out, "To undo: quorate ")
+	r.does(append(strings.Fields(undo), "--yes")...)
+	if got := fmt.Sprint(k.all()); strings.Contains(got, "good") {
+		t.Errorf("after the undo, etcd has %s", got)
+	}
+
+	whole := r.putStored(k.client, "k", "v")
+	k.put("namespaces/shop", "Namespace", `,"deletionTimestamp":"2100-01-01T00:00:00Z"`)
+	k.put("minions/late", "Node", "")
+	preview := r.does("rewind", agent, "--dry-run", "--at", fmt.Sprint(whole+1))
+	must(t, containsAll(preview, []string{fmt.Sprintf("--at history=1/0@%d, just before the deletion of namespace/shop", whole), "joined later: late."}))
 }

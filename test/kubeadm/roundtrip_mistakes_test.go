@@ -39,7 +39,7 @@ var slips = []slip{
 	{"one of two databases", func(r *trip) string {
 		if r.has(database + "/pg-2") {
 			r.remove(database+"/pg-2", background)
-			r.awaitQuiet()
+			r.awaitGone("statefulset/pg-2", "persistentvolumeclaim/pg-2-data", "persistentvolumeclaim/data-pg-2-0")
 			r.record()
 		}
 		return r.removeByName(database + "/pg")

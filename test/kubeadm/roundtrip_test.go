@@ -234,7 +234,9 @@ func (r *trip) differences(patience time.Duration) (names []string, got state) {
 	return names, got
 }
 
-var nameIt = regexp.MustCompile(`(?m)^ +(\S+/\S+) -n \S+?(?::|  NOTE:) .*name it too`)
+var printedRewind = regexp.MustCompile("run `quorate (rewind [^`]*)`")
+
+var nameIt = regexp.MustCompile(`(?m)^ +(\S+/\S+) -n \S+?(?::|  NOTE:) it was .*name it too`)
 
 // followAdvice does what a command that exited with 1 has said.
 func (r *trip) followAdvice() {
@@ -254,9 +256,12 @@ func (r *trip) followAdvice() {
 			args += " --replace"
 		}
 		for _, named := range nameIt.FindAllStringSubmatch(r.output, -1) {
-			if isRefused := strings.Contains(r.output, "nothing was written"); named[1] != r.onPurpose || isRefused {
+			if isNeeded := strings.Contains(r.output, "might replace "+named[1]); named[1] != r.onPurpose || isNeeded {
 				args = strings.Replace(args, "undelete ", "undelete "+named[1]+" ", 1)
 			}
+		}
+		if command := printedRewind.FindStringSubmatch(r.output); command != nil && args == r.args {
+			args = command[1]
 		}
 		if strings.Contains(r.output, "restart kube-controller-manager") {
 			r.restart("kube-controller-manager")
