@@ -96,7 +96,7 @@ func (c *rewindCmd) check(hasAt bool) error {
 	case !hasNames && (len(c.Namespace) > 0 || c.EtcdPrefix != ""):
 		return errors.New("-n and --etcd-prefix need the names of objects, such as deployment/web; to bring back what was deleted, use `quorate undelete`")
 	case !hasPrefix && (c.KeepNew || c.OnlyMissing || c.Into != nil || c.Quoted):
-		return errors.New("--keep-new, --only-missing, --into and --quoted need --prefix; without it or names, the whole cluster is rewound")
+		return errors.New("--keep-new, --only-missing, --into and --quoted need --prefix")
 	case c.AllowOldAuth && (hasNames || hasPrefix):
 		return errors.New("allow-old-auth: does not apply to --prefix or to names, which change no users")
 	case c.AllowOldKey && !hasNames && !hasPrefix:

@@ -116,11 +116,17 @@ func printUndeleteResult(out io.Writer, p kubedata.Preview, r kubedata.Result) {
 	if r.Cancelled > 0 {
 		fmt.Fprintf(out, "Cancelled the deletion of %s.\n", counted(r.Cancelled, "object"))
 	}
-	if r.Created > 0 || r.Cancelled+r.Replaced+r.Adopted+r.Rewritten == 0 {
+	if r.Created > 0 {
 		fmt.Fprintf(out, "Brought back %s.\n", counted(r.Created, "object"))
 	}
 	if r.Replaced > 0 {
-		fmt.Fprintf(out, "Put the old content into %s. Restart the pods that have read the newer content.\n", counted(r.Replaced, "object"))
+		advice := ""
+		if slices.ContainsFunc(p.Objects, func(o kubedata.Object) bool {
+			return o.Action == kubedata.Replace && (o.Kind == "Secret" || o.Kind == "ConfigMap")
+		}) {
+			advice = " Restart the pods that have read the newer content."
+		}
+		fmt.Fprintf(out, "Put the old content into %s.%s\n", counted(r.Replaced, "object"), advice)
 	}
 	if r.Adopted > 0 {
 		fmt.Fprintf(out, "Gave the old owners back to %s.\n", counted(r.Adopted, "object"))

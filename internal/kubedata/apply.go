@@ -70,6 +70,9 @@ func (p *Plan) Apply(ctx context.Context) (Result, error) {
 	if err == nil {
 		last, err = w.giveOwnersBack(ctx)
 	}
+	if err == nil {
+		err = w.takeBack(ctx, last)
+	}
 	if err != nil {
 		return w.soFar(), err
 	} else if !w.isCollected {
@@ -103,7 +106,7 @@ func (w *writer) outlastDeletion(ctx context.Context) (err error) {
 	case cancels((*candidate).isContainer):
 		err = w.untilQuiet(ctx, w.confirmed.quiet, w.writeUrgent, func(*candidate) bool { return false })
 	case cancels(func(c *candidate) bool { return slices.Contains(c.now.Finalizers, metav1.FinalizerDeleteDependents) }):
-	case w.confirmed.awaitsCollector:
+	case w.confirmed.awaitsCollector && !w.confirmed.found.Query.Rewind:
 		err = w.untilQuiet(ctx, 0, w.writeUrgent, func(*candidate) bool { return false })
 	}
 	if err != nil {
@@ -135,7 +138,7 @@ func (w *writer) untilQuiet(ctx context.Context, quiet time.Duration, write func
 		case time.Since(changed) >= quiet && (isOver || time.Since(began) >= awaitFor):
 			return nil
 		case changed.Sub(began) >= patience:
-			return fmt.Errorf("objects are still being deleted after %s; stop the tool that deletes them, and undo those deletions with --all --at %s", patience, p.Deletions[0].At)
+			return fmt.Errorf("objects are still being deleted after %s; stop the tool that deletes them, and undo those deletions with --all --at %s", patience, p.candidates[0].State.At())
 		}
 	}
 	return context.Cause(ctx)
@@ -177,7 +180,7 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 			case c.Action == Adopt:
 			case c.Action == Replace && (p.replaced[c.Name] != confirmed.replaced[c.Name] || len(w.written[c.Name]) > 0):
 				c.block("someone else has written it meanwhile; stop that tool, and run the command again")
-			case len(w.written[c.Name]) >= allowed:
+			case len(w.written[c.Name]) >= allowed, shown.overwrites != nil && len(w.written[c.Name]) > 0:
 				c.block("it was deleted again")
 			}
 		}

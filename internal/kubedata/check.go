@@ -45,13 +45,16 @@ func (w *writer) check(ctx context.Context, p *Plan) (r Result) {
 			done = outcome{Action: Exists}
 		}
 		switch {
+		case shown.isTakenBack:
+			r.Missing = append(r.Missing, Object{Ref: ref, Action: Blocked, Missing: true,
+				Note: "Kubernetes deleted its old version, probably because its owner of that time is gone, so it has its newer content again; undelete that owner first"})
 		case c.Action == Adopt:
 			if len(writes) > 0 && done.Action != Adopt {
 				r.count(done.Action)
 			}
 			c.Note, c.Missing = "it does not have its old owners yet; to give them back, run the command again", true
 			r.Missing = append(r.Missing, p.object(c))
-		case w.isBack(c, shown) && c.isSame() && c.Missing && !shown.Missing:
+		case w.isBack(c, shown) && c.isSame() && c.Missing && !shown.Missing && shown.Action != Replace:
 			r.count(done.Action)
 			r.Missing = append(r.Missing, p.object(c))
 		case w.isBack(c, shown):
@@ -81,7 +84,7 @@ func (w *writer) isBack(c, shown *candidate) bool {
 	case c.now == nil || c.now.Terminating != nil:
 		return false
 	case shown.Action == Replace:
-		return !c.Missing
+		return c.Action == Exists && (!c.Missing || w.confirmed.found.Query.Rewind)
 	case c.Opaque || c.now.Opaque: // any update changes its bytes
 		return c.isSame() || c.now.Created <= w.revisions[c.Name]
 	}

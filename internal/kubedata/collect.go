@@ -32,8 +32,10 @@ type candidate struct {
 	Claims       []Name        // of a StatefulSet: those of its claims that have existed
 	Offset, Size int64         // of its value
 
-	now    *current // the object with its name in the running cluster; set by Prepare
-	queued bool     // see findQueued
+	now         *current // the object with its name in the running cluster; set by Prepare
+	queued      bool     // see findQueued
+	overwrites  []byte   // the live value, if an encrypted object is to be replaced
+	isTakenBack bool     // see takeBack
 }
 
 // outcome is what becomes of a candidate. Object describes the fields.

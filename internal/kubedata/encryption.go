@@ -95,13 +95,3 @@ func (l *live) uses(ctx context.Context, path, encryption string) bool {
 	}
 	return isEmpty && (encryption == noEncryption || path != "secrets" && l.uses(ctx, "secrets", encryption))
 }
-
-// checkKeys blocks each object that the API server may be unable to read.
-func (p *Plan) checkKeys(ctx context.Context) {
-	for _, c := range p.where(func(c *candidate) bool { return c.returns() || c.Action == Replace }) {
-		if err := p.keys.check(ctx, p.live, c.Path, p.value(c)); err != nil {
-			c.block("%v", err)
-		}
-	}
-	p.Warnings = slices.Concat(p.Warnings, p.keys.warnings)
-}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/etcd/putback"
 )
 
 // Each way to write an old value must refuse exactly those that the live values do not vouch for.
@@ -47,7 +49,7 @@ func TestOldKeys(t *testing.T) {
 		},
 		"prefix": func(r *rig, old, _ string) string {
 			r.del(secret)
-			v := NewPrefixValues(r, r.query.AllowOldKey)
+			v := NewPrefixValues(r, putback.Request{}, r.query.AllowOldKey)
 			value, err := v.Adapt(r.t.Context(), r.prefix+secret, []byte(old), nil)
 			r.write(r.prefix+secret, value)
 			return fmt.Sprint(v.Warnings(), err)
@@ -102,7 +104,7 @@ func TestPrefixValues(t *testing.T) {
 			if c.now != "" {
 				now = []byte(c.now)
 			}
-			got, err := NewPrefixValues(r, false).Adapt(r.t.Context(), c.key, []byte(old), now)
+			got, err := NewPrefixValues(r, putback.Request{}, false).Adapt(r.t.Context(), c.key, []byte(old), now)
 			r.must(err)
 			r.write(r.prefix+settings, got)
 			for part := range strings.SplitSeq(c.want, ",") {

@@ -71,7 +71,7 @@ func (p *Plan) protected(ctx context.Context, n Name, value []byte) ([]byte, err
 func (p *Plan) checkCollector(ctx context.Context) {
 	mayBeQueued := func(c *candidate) bool {
 		mayBeDependent := len(p.owners(c)) > 0 || c.Opaque && !c.Named
-		return c.queued || c.isProtected() || p.found.IsRecent && mayBeDependent && (c.returns() || c.isSame())
+		return c.queued || c.isProtected() || c.overwrites != nil || p.found.IsRecent && mayBeDependent && (c.returns() || c.isSame())
 	}
 	p.awaitsCollector = slices.ContainsFunc(p.candidates, mayBeQueued) && p.live.uses(ctx, probeName.Path, noEncryption)
 }

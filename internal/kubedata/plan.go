@@ -75,7 +75,7 @@ func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.Read
 	}
 	p.compare(ctx)
 	restrict(p)
-	p.checkKeys(ctx)
+	p.checkReadable(ctx)
 	p.checkReleases(ctx)
 	p.checkAddresses(ctx)
 	p.checkAllotments(ctx)
@@ -117,13 +117,16 @@ func (p *Plan) creates(path string) []*candidate {
 	return p.where(func(c *candidate) bool { return c.Path == path && c.Action == Create })
 }
 
-// returning is creates with the objects whose deletion is to be cancelled.
+// returning is creates with the objects whose deletion is to be cancelled, or whose content is to be replaced.
 func (p *Plan) returning(path string) []*candidate {
-	return p.where(func(c *candidate) bool { return c.Path == path && c.returns() })
+	return p.where(func(c *candidate) bool { return c.Path == path && c.isWrittenBack() })
 }
 
 // returns reports that the old object itself is brought back.
 func (c *candidate) returns() bool { return c.Action == Create || c.Action == Cancel }
+
+// isWrittenBack reports that the object's old content is written, as itself or into the live object.
+func (c *candidate) isWrittenBack() bool { return c.returns() || c.Action == Replace }
 
 // isStopping reports that the object can be created only when its terminating self has gone.
 func (c *candidate) isStopping() bool { return c.Action == Create && c.now != nil }
@@ -214,7 +217,7 @@ func (p *Plan) describe() {
 
 func (p *Plan) object(c *candidate) Object {
 	o := Object{Ref: p.live.ref(c.Name), Action: c.Action, Note: c.Note, Missing: c.Missing, Replaceable: c.Replaceable}
-	if c.returns() || c.Action == Replace {
+	if c.isWrittenBack() {
 		o.Grants = p.grants(c)
 	}
 	return o

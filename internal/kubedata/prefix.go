@@ -1,6 +1,7 @@
 package kubedata
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -13,12 +14,17 @@ import (
 type PrefixValues struct {
 	etcd     putback.Etcd
 	keys     *keyCheck
+	whole    string           // a prefix below which every key goes back, or ""
 	clusters map[string]*live // by prefix; nil: it has no namespaces
 }
 
-// NewPrefixValues is for one preview. allowOldKey is as in Query.
-func NewPrefixValues(etcd putback.Etcd, allowOldKey bool) *PrefixValues {
-	return &PrefixValues{etcd, newKeyCheck(allowOldKey), map[string]*live{}}
+// NewPrefixValues is for one request. allowOldKey is as in Query.
+func NewPrefixValues(etcd putback.Etcd, q putback.Request, allowOldKey bool) *PrefixValues {
+	v := &PrefixValues{etcd: etcd, keys: newKeyCheck(allowOldKey), clusters: map[string]*live{}}
+	if !q.KeepNew && !q.OnlyMissing && q.Into == "" {
+		v.whole = q.Prefix
+	}
+	return v
 }
 
 // Warnings are about the values so far.
@@ -33,7 +39,7 @@ func (v *PrefixValues) Adapt(ctx context.Context, key string, old, now []byte) (
 	if l == nil {
 		return old, err
 	}
-	if err = v.keys.check(ctx, l, n.Path, old); l.err != nil {
+	if err = cmp.Or(v.keys.check(ctx, l, n.Path, old), v.checkVersion(ctx, l, n, old, now)); l.err != nil {
 		return nil, l.err
 	} else if err != nil {
 		return nil, fmt.Errorf("nothing was written, because %s cannot come back: %w", l.ref(n), err)
@@ -53,6 +59,18 @@ func (v *PrefixValues) Adapt(ctx context.Context, key string, old, now []byte) (
 	}
 	// The old object comes back whole, because others below the prefix may name its UID.
 	return afterGeneration(old, is.Generation)
+}
+
+// checkVersion compares a CRD with its resources, unless both go back.
+func (v *PrefixValues) checkVersion(ctx context.Context, l *live, n Name, old, now []byte) error {
+	switch takesAll := v.whole != "" && strings.HasPrefix(l.Prefix, v.whole); {
+	case takesAll:
+	case n.Path == definitions:
+		return checkDefinesStored(old, now)
+	case isCustom(n.Path):
+		return checkStoredVersion(old, l.get(ctx, definitionOf(n)).GetValue())
+	}
+	return nil
 }
 
 // find returns the cluster that has a key, or nil if the key is no object.

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/etcd/putback"
 )
 
 // compareContent decides what becomes of an object whose name another one has taken.
@@ -43,8 +46,22 @@ func (p *Plan) compareContent(ctx context.Context, c *candidate, note string) {
 func (p *Plan) replace(c *candidate, now []byte) {
 	c.outcome, p.replaced[c.Name] = outcome{Action: Replace}, contentDigest(now)
 	if c.Opaque || c.now.Opaque {
-		c.Note = "it is encrypted, so quorate cannot show the difference, and its old UID and owners come back too"
+		c.overwrites, c.Note = now, "it is encrypted, so quorate cannot show the difference, and its old UID and owners come back too"
 	}
+}
+
+// takeBack returns an encrypted object to its overwritten value, if the garbage collector has taken
+// the old one. Its owners could not be checked before.
+func (w *writer) takeBack(ctx context.Context, last *Plan) error {
+	for _, c := range w.confirmed.candidates {
+		if c.overwrites != nil && len(w.written[c.Name]) > 0 && last.live.header(ctx, c.Name) == nil {
+			if _, _, err := putback.Put(ctx, last.live.etcd, []*mvccpb.KeyValue{{Key: []byte(last.live.key(c.Name)), Value: c.overwrites}}); err != nil {
+				return fmt.Errorf("putting the overwritten content of %s back: %w", last.live.ref(c.Name), err)
+			}
+			c.isTakenBack = true
+		}
+	}
+	return nil
 }
 
 // replacement gives back no owner that has gone, for which Kubernetes would delete the object.

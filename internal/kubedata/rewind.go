@@ -1,6 +1,7 @@
 package kubedata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,15 +39,17 @@ func (s Search) checkRewound() error {
 func (c *collector) collectRewound(ctx context.Context) error {
 	c.found.From, c.found.To = c.at, c.search.Now
 	return c.history.States(ctx, []cluster.Point{c.at}, func(_ int, keys *keytable.Table) error {
+		state := &cascade{collector: c, index: &index{keys: keys}}
 		for _, o := range c.search.Live {
-			kv, err := (&index{keys: keys}).get(c.key(o.Name))
-			if err == nil && kv == nil {
-				err = fmt.Errorf("%s did not exist at --at; `quorate rewind %[1]s` lists its versions", c.ref(o.Name))
+			kv := state.get(o.Name)
+			if kv == nil {
+				return cmp.Or(state.err, fmt.Errorf("%s did not exist at --at; `quorate rewind %[1]s` lists its versions", c.ref(o.Name)))
 			}
-			if err == nil {
-				err = c.add(candidate{Name: o.Name, header: headerOf(kv.Value), outcome: outcome{Action: Replace}, Named: true, State: c.at, Created: kv.CreateRevision}, kv.Value)
+			old := candidate{Name: o.Name, header: headerOf(kv.Value), outcome: outcome{Action: Replace}, Named: true, State: c.at, Created: kv.CreateRevision}
+			if o.Path == statefulSets {
+				old.Claims = slice.Where(claimsOf(o.Name, kv.Value), state.existed)
 			}
-			if err != nil {
+			if err := c.add(old, kv.Value); err != nil {
 				return err
 			}
 		}
@@ -65,11 +68,22 @@ func (p *Plan) compareRewound(ctx context.Context, c *candidate) {
 	case contentDigest(wanted) == contentDigest(now):
 		c.outcome = outcome{Action: Exists, Note: "it had the same content at --at"}
 	case obstacle != nil:
-		c.block("%v; `quorate data get %s --decode --at %s` prints the old version", obstacle, human.ShellWord(human.Escaped(p.live.key(c.Name))), c.State.At())
+		c.block("%v; choose a later --at, or take what you need from `quorate data get %s --decode --at %s`", obstacle, human.ShellWord(human.Escaped(p.live.key(c.Name))), c.State.At())
 	default:
 		p.replace(c, now)
 	}
+	// If that is all, the user meant something that this does not do.
+	if added := slice.Without(c.now.Finalizers, c.Finalizers); len(added) > 0 && c.isSame() {
+		c.addNote("it keeps its newer finalizers, which `kubectl edit` can remove: " + human.Escaped(strings.Join(added, ", ")))
+		c.Missing = c.Action != Replace
+	} else if c.Path == namespaces {
+		c.addNote("the objects in it are not rewound unless you name them")
+		c.Missing = c.Action != Replace
+	}
 }
+
+// rewoundSecrets words the placeholders for a change that goes back in time.
+var rewoundSecrets = strings.NewReplacer(hiddenOld, "(hidden, present value)", hiddenNew, "(hidden, earlier value)")
 
 // describeDiffs shows what each Replace changes, without the values of Secrets.
 func (p *Plan) describeDiffs(ctx context.Context) {
@@ -78,7 +92,7 @@ func (p *Plan) describeDiffs(ctx context.Context) {
 		wanted, _ := p.replacement(ctx, c, now.GetValue()) // Apply reports an obstacle that is new
 		diff := Viewer{}.Compare(now, &mvccpb.KeyValue{Key: []byte(p.live.key(c.Name)), Value: wanted}).Diff
 		if lines := strings.SplitN(diff, "\n", 3); len(lines) == 3 && !c.Opaque && !c.now.Opaque {
-			p.Diffs = append(p.Diffs, fmt.Sprintf("--- %s now\n+++ %[1]s at %s\n%s", p.live.ref(c.Name), c.State.At(), lines[2]))
+			p.Diffs = append(p.Diffs, fmt.Sprintf("--- %s now\n+++ %[1]s with its content at %s\n%s", p.live.ref(c.Name), c.State.At(), rewoundSecrets.Replace(lines[2])))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd/putback"
 )
 
 // edited stores an object, and returns the point before it gets other options.
@@ -35,6 +36,8 @@ func TestRewind(t *testing.T) {
 			for _, text := range []string{`"replicas":3`, `"generation":3`, `"observedGeneration":2`, "later"} {
 				r.holds(web, text)
 			}
+			r.undeleteAt(at, "deploy/web", "", "same content", "keeps its newer finalizers", "Missing:[deployment/web")
+			r.edit(web, `"later"`, "")
 			r.undeleteAt(at, "deploy/web", "", "same content", allBack)
 		},
 		"follows a change of the status, but no edit": func(r *rig) {
@@ -87,6 +90,65 @@ func TestRewind(t *testing.T) {
 			r.undeleteAt(at, "svc/web", "", "node port 30008 now belongs to service/web-2")
 			r.del(svc + "-2")
 			r.undeleteAt(at, "svc/web", "servicenodeports | web", "[node port 30008]", allBack)
+		},
+		"returns to the newer content of an encrypted Secret whose old owner is gone": func(r *rig) {
+			r.encrypt(secret)
+			at := r.now()
+			r.encrypt(secret)
+			newer := r.value(secret)
+			r.query.Rewind = true
+			r.collectsIn(time.Minute, func() { r.del(secret) })
+			r.undeleteAt(at, "secret/db", "db | pause | db", "Replaced:0", "undelete that owner first")
+			r.holds(secret, newer)
+		},
+		"takes back a removed finalizer, and a status that is no subresource": func(r *rig) {
+			const byPerson = `meta "managedFields":[{"manager":"kubectl","fieldsV1":{"f:status":{}}}]`
+			at := r.edited(widget, options(`meta "finalizers":["keep"]`, byPerson, `"status":{"is":"good"}`), options(byPerson, `"status":{"is":"bad"}`))
+			r.undeleteAt(at, "wd/widget", "widget", allBack)
+			r.holds(widget, `"keep"`)
+			r.holds(widget, "good")
+		},
+		"writes no version that the CRD has dropped": func(r *rig) {
+			at := r.edited(widget, options(`"spec":1`), options(`"spec":2`, `"apiVersion":"example.org/v2"`))
+			old := r.log[at.Revision-2].value
+			r.put(widgetCRD, `"status":{"storedVersions":["v2"]}`)
+			r.undeleteAt(at, "wd/widget", "", "it was stored as v1")
+			r.del(widget)
+			r.query.Rewind = false
+			r.undeleteAt(at, "wd/widget", "", "it was stored as v1")
+			for prefix, passes := range map[string]bool{"/registry/example.org/": false, "/registry/": true} {
+				if _, err := NewPrefixValues(r, putback.Request{Prefix: prefix}, false).Adapt(r.t.Context(), r.prefix+widget, old, nil); passes != (err == nil) {
+					r.t.Errorf("%s: %v", prefix, err)
+				}
+			}
+			r.put(widgetCRD, `"status":{"storedVersions":["v1","v2"]}`)
+			r.undeleteAt(at, "wd/widget", "widget", allBack)
+		},
+		"deletes no volume whose claim is gone": func(r *rig) {
+			r.boundClaim()
+			at := r.now()
+			r.edit(disk, "Delete", "Retain")
+			r.query.Rewind = true
+			r.undeleteAt(at, "pv/disk", "disk", allBack)
+			r.edit(disk, "Delete", "Retain")
+			r.del(dbClaim)
+			r.undeleteAt(at, "pv/disk", "", "would delete it, with any data")
+		},
+		"scales a StatefulSet only without the loss of a claim": func(r *rig) {
+			set := func(replicas int) []string {
+				return options(strings.Replace(withTemplate, "{", fmt.Sprintf(`{"replicas":%d,"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete"},`, replicas), 1))
+			}
+			r.put(dbClaim)
+			at := r.edited(db, set(1), set(2))
+			r.undeleteAt(at, "sts/db", "", "would delete persistentvolumeclaim/data-db-1")
+			r.put(db, set(0)...)
+			r.del(dbClaim)
+			r.undeleteAt(at, "sts/db", "", "`quorate undelete persistentvolumeclaim/data-db-0 -n shop --at "+at.At())
+			r.put(dbClaim)
+			r.undeleteAt(at, "sts/db", "db", allBack)
+		},
+		"says that it leaves a namespace's contents": func(r *rig) {
+			r.undeleteAt(r.edited(settings, nil, options(`"data":{}`)), "ns/shop", "", "Missing:[namespace/shop]", "unless you name them")
 		},
 		"writes nothing if a name is wrong": func(r *rig) {
 			at := scaled(r)
@@ -162,6 +224,7 @@ func TestVersions(t *testing.T) {
 		},
 		"the last ten": func(r *rig) {
 			for i := range 12 {
+				time.Sleep(time.Second)
 				write(r, i, entry("a", ""))
 			}
 			lists(r, "2:a 3:a 4:a 5:a 6:a 7:a 8:a 9:a 10:a 11:a")

@@ -189,6 +189,8 @@ func (f *finder) notFound(t Target) error {
 	if len(names) == 1 && f.liveNow(names[0]).Opaque {
 		text += "\nit exists, but is encrypted, so quorate cannot see whether it is terminating; if it is, put it back with `quorate rewind " +
 			human.KeyFlag("--prefix", f.key(names[0])) + " --keep-new --at TIME`"
+	} else if len(names) == 1 && f.liveNow(names[0]).UID != "" {
+		text += "\nit exists; to undo an edit, run `quorate rewind " + what + "`"
 	}
 	if near := f.nearest(t.Object); len(near) > 0 {
 		text += "\nthe nearest deleted objects are:"

@@ -24,6 +24,8 @@ func mayBeSecret(kv *mvccpb.KeyValue, object map[string]any) bool {
 	return !isCustom && (object["kind"] == "Secret" || resource == "secrets")
 }
 
+const hiddenOld, hiddenNew = "(hidden, old value)", "(hidden, new value)"
+
 // hideSecrets replaces the values in two versions of a Secret, of which either may be nil. A
 // placeholder tells only whether its value has changed. It is not base64, so kubectl cannot apply it.
 func hideSecrets(old, now map[string]any) {
@@ -36,8 +38,8 @@ func hideSecrets(old, now map[string]any) {
 			}
 		}
 	}
-	hide(before, after, "(hidden, old value)")
-	hide(after, before, "(hidden, new value)")
+	hide(before, after, hiddenOld)
+	hide(after, before, hiddenNew)
 }
 
 type secretValue struct {

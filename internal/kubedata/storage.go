@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // volume is what decides the fate of a PersistentVolume's data.
@@ -35,7 +38,7 @@ func (p *Plan) checkStorage(ctx context.Context) {
 			continue
 		}
 		if claim := p.live.header(ctx, v.claim()); claim == nil || claim.UID != v.Spec.ClaimRef.UID {
-			c.block("its claim is gone and it is not retained, so Kubernetes would delete it again, with any data that is left")
+			c.block("its claim is gone and it is not retained, so Kubernetes would delete it, with any data that is left")
 		} else if c.Action == Create {
 			c.Note = "it was not retained, so its data may have been deleted; only the object comes back"
 		}
@@ -48,7 +51,10 @@ func (p *Plan) checkStorage(ctx context.Context) {
 		for _, claim := range claimsOf(c.Name, p.value(c)) {
 			set, ref, old := p.live.ref(c.Name).Short(), p.live.ref(claim), p.byName[claim]
 			switch future := p.future(ctx, claim); {
-			case !c.returns():
+			case !c.isWrittenBack():
+			case future == nil && slices.Contains(c.Claims, claim) && p.found.Query.Rewind:
+				gone := slice.Pick(c.Claims, func(n Name) (string, bool) { return p.live.ref(n).String(), p.future(ctx, n) == nil })
+				c.block("it would start on a new, empty volume; run `quorate undelete %s --at %s` first, or create what is missing", strings.Join(gone, " "), c.State.At())
 			case future == nil && slices.Contains(c.Claims, claim):
 				p.blockWithOwners(c, fmt.Sprintf("%s would start on a new, empty volume; name %s too, or create that claim first", set, ref))
 			case future == nil:
@@ -57,12 +63,26 @@ func (p *Plan) checkStorage(ctx context.Context) {
 				p.blockWithOwners(c, fmt.Sprintf("%s would start on another volume, because %s was created again; delete that claim, or undelete %[1]s by itself", set, ref))
 			}
 		}
+		if c.Action == Replace {
+			p.checkScalingDown(ctx, c)
+		}
+	}
+}
+
+// checkScalingDown blocks a StatefulSet whose old content would have Kubernetes delete a claim.
+func (p *Plan) checkScalingDown(ctx context.Context, c *candidate) {
+	var old struct {
+		Spec struct{ PersistentVolumeClaimRetentionPolicy struct{ WhenScaled string } }
+	}
+	dropped := slice.Without(claimsOf(c.Name, p.live.get(ctx, c.Name).GetValue()), claimsOf(c.Name, p.value(c)))
+	if readInto(p.value(c), &old) == nil && old.Spec.PersistentVolumeClaimRetentionPolicy.WhenScaled == "Delete" && len(dropped) > 0 {
+		c.block("it had fewer replicas, so Kubernetes would delete %s with its data; if you want that, scale it down with kubectl first", p.live.ref(dropped[0]))
 	}
 }
 
 // blockWithOwners also holds back the owners, whose operator would create the object anew.
 func (p *Plan) blockWithOwners(c *candidate, why string) {
-	if c.returns() && rankOf(c) > rankPassive {
+	if c.isWrittenBack() && rankOf(c) > rankPassive {
 		c.block("%s", why)
 		for _, o := range p.owners(c) {
 			p.blockWithOwners(o, why)

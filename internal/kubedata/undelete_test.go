@@ -260,7 +260,7 @@ func TestVolumes(t *testing.T) {
 		"deleted": func(r *rig) {
 			deleted(r, "Delete")
 			r.del(disk)
-			r.undelete("pv/disk", "", "would delete it again")
+			r.undelete("pv/disk", "", "would delete it, with any data")
 			r.undelete("pvc/data-db-0", "data-db-0", "its data cannot come back")
 		},
 		"created again": func(r *rig) {

@@ -1,6 +1,7 @@
 package kubedata
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -20,7 +21,8 @@ import (
 // bookkeeping are the annotations that describe an object's own past.
 var bookkeeping = []string{"deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"}
 
-// contentDigest covers what a person wrote: the labels, the annotations, the owners and all outside the metadata and the status.
+// contentDigest covers what a person wrote: the labels, the annotations, the owners, the finalizers,
+// and all outside the metadata and the status.
 func contentDigest(value []byte) [sha256.Size]byte {
 	all, err := fields(value)
 	if err != nil {
@@ -33,9 +35,23 @@ func contentDigest(value []byte) [sha256.Size]byte {
 		return slices.Contains(bookkeeping, name) || name == corev1.LastAppliedConfigAnnotation
 	})
 	delete(all, "metadata")
-	delete(all, "status")
+	if !isStatusContent(value) {
+		delete(all, "status")
+	}
 	text, _ := json.Marshal(all) // it was decoded from JSON or its like
-	return sha256.Sum256(fmt.Appendf(text, "%q%q%q", labels, annotations, owners))
+	return sha256.Sum256(fmt.Appendf(text, "%q%q%q%q", labels, annotations, owners, slices.Sorted(slices.Values(o.GetFinalizers()))))
+}
+
+// isStatusContent reports that a custom resource has a status, but no subresource for it. Any update can then set it.
+func isStatusContent(value []byte) bool {
+	if !bytes.HasPrefix(value, []byte("{")) {
+		return false
+	}
+	o, _ := metadataOf(value) // a damaged one has no entries
+	return slices.ContainsFunc(o.ManagedFields, func(m metav1.ManagedFieldsEntry) bool {
+		var set map[string]any
+		return m.Subresource == "" && m.FieldsV1 != nil && json.Unmarshal(m.FieldsV1.GetRawBytes(), &set) == nil && set["f:status"] != nil
+	})
 }
 
 // fixedPaths are the kinds whose content is bound to something outside the object, so that a new one cannot take it.
@@ -64,8 +80,8 @@ var plainDataPaths = []string{"secrets", "configmaps"}
 
 func isPlainData(n Name) bool { return slices.Contains(plainDataPaths, n.Path) }
 
-// replacement returns the old content as an update of the live object: that keeps its identity,
-// finalizers and status, and gets a new generation. Every overwritten object comes from here.
+// replacement returns the old content as an update of the live object: that keeps its identity
+// and its status, and gets a new generation. Every overwritten object comes from here.
 func replacement(n Name, old, now []byte) ([]byte, error) {
 	was, is := headerOf(old), headerOf(now)
 	isSame := was.UID == is.UID
@@ -85,13 +101,15 @@ func replacement(n Name, old, now []byte) ([]byte, error) {
 		}
 		if isSame {
 			kept.OwnerReferences = m.OwnerReferences
+			// A newer finalizer stays, because its controller may have something to clean up.
+			kept.Finalizers = append(kept.Finalizers, slice.Without(m.Finalizers, kept.Finalizers, finalizersOfDeletion)...)
 		}
 		*m = kept
 	})
 	if err == nil && n.Path == services && !isSame {
 		value, err = withAddressesOf(value, now)
 	}
-	if err == nil {
+	if err == nil && !isStatusContent(old) && !isStatusContent(now) {
 		value, err = withStatusOf(value, now)
 	}
 	if err != nil {
@@ -125,8 +143,8 @@ func checkUpdate(n Name, old, now []byte, isSame bool) error {
 		return errors.New("the new one is immutable")
 	case isImmutable:
 		fixed = []string{"immutable", "data", "binaryData"}
-	case n.Path == definitions && !definesStoredVersions(old, now):
-		return errors.New("its resources may be stored in a version that it did not have then")
+	case n.Path == definitions:
+		return checkDefinesStored(old, now)
 	case isSame:
 		fixed = oneWayFields[n.Path]
 	}
@@ -134,21 +152,10 @@ func checkUpdate(n Name, old, now []byte, isSame bool) error {
 		before, _, _ := unstructured.NestedFieldNoCopy(was, strings.Split(name, ".")...)
 		after, _, _ := unstructured.NestedFieldNoCopy(is, strings.Split(name, ".")...)
 		if !reflect.DeepEqual(before, after) {
-			return fmt.Errorf("an update cannot change its %s back", name)
+			return fmt.Errorf("Kubernetes does not let its field %s change back", name)
 		}
 	}
 	return nil
-}
-
-// definesStoredVersions reports that the API server could read all resources of a live CRD with its old spec.
-func definesStoredVersions(old, now []byte) bool {
-	type version struct{ Name string }
-	var was, is struct {
-		Spec   struct{ Versions []version }
-		Status struct{ StoredVersions []string }
-	}
-	isUndefined := func(name string) bool { return !slices.Contains(was.Spec.Versions, version{name}) }
-	return errors.Join(readInto(old, &was), readInto(now, &is)) == nil && !slices.ContainsFunc(is.Status.StoredVersions, isUndefined)
 }
 
 // withAddressesOf gives a Service the cluster IPs and the node ports that another has been allotted.

@@ -101,7 +101,7 @@ func (f *finder) readVersions(ctx context.Context, period int, open map[string]*
 		if previous != nil && contentDigest(previous) == contentDigest(c.Value) {
 			return
 		}
-		v := ObjectVersion{Ref: s.ref, At: p.At(), Time: p.Time, Manager: managerOf(previous, c.Value, p.Time)}
+		v := ObjectVersion{Ref: s.ref, At: p.At(), Time: p.Time, Manager: managerOf(previous, c.Value)}
 		if c.PutBack {
 			v.Manager = "quorate"
 		}
@@ -121,22 +121,16 @@ func (f *finder) readVersions(ctx context.Context, period int, open map[string]*
 	return err
 }
 
-// managerOf returns the field manager that made a version, or "". An entry that has only lost fields
-// is another's. A manager that changes its own fields twice in one second leaves its entry as it is.
-func managerOf(previous, value []byte, stored time.Time) (name string) {
+// managerOf returns the field manager that made a version, or "". An entry that has only lost fields is another's.
+func managerOf(previous, value []byte) string {
 	was, _ := metadataOf(previous) // an encrypted value has no entries
 	is, _ := metadataOf(value)
-	for _, m := range is.ManagedFields {
+	maker, _ := cluster.First(is.ManagedFields, func(m metav1.ManagedFieldsEntry) bool {
 		old, had := cluster.First(was.ManagedFields, func(old metav1.ManagedFieldsEntry) bool {
 			return old.Manager == m.Manager && old.Operation == m.Operation && old.Subresource == m.Subresource
 		})
-		switch {
-		case m.Subresource == "status":
-		case !had, !m.Time.Equal(old.Time), m.FieldsV1.Size() > old.FieldsV1.Size():
-			return m.Manager
-		case m.Time != nil && stored.Sub(m.Time.Time) < settle && m.FieldsV1.Size() == old.FieldsV1.Size():
-			name = m.Manager
-		}
-	}
-	return name
+		hasWritten := !had || !m.Time.Equal(old.Time) || m.FieldsV1.Size() > old.FieldsV1.Size()
+		return hasWritten && m.Subresource != "status"
+	})
+	return maker.Manager
 }

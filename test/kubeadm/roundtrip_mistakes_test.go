@@ -68,7 +68,15 @@ var slips = []slip{
 		return "undelete --replace " + name + " -n " + r.ns
 	}},
 	{"edit", badEdits},
-	{"edit", badEdits},
+	{"edit of a StatefulSet", func(r *trip) string {
+		at := r.now()
+		r.patch("statefulset/queue", "spec: {replicas: 0}")
+		r.await("its Pods have gone", func() bool { return !r.has("pod/queue-0") })
+		if strings.Contains(r.want["statefulset/queue"], `"whenScaled":"Delete"`) {
+			r.awaitGone("persistentvolumeclaim/data-queue-0", "persistentvolumeclaim/data-queue-1", "persistentvolumeclaim/data-queue-2")
+		}
+		return "rewind statefulset/queue -n " + r.ns + " --at " + at
+	}},
 	{"edit, by prefix", func(r *trip) string {
 		at := r.now()
 		r.patch(database+"/pg", "spec: {replicas: %d}", 1-strings.Count(r.want[database+"/pg"], `"replicas":1`))

@@ -234,9 +234,11 @@ func (r *trip) differences(patience time.Duration) (names []string, got state) {
 	return names, got
 }
 
-var printedRewind = regexp.MustCompile("run `quorate (rewind [^`]*)`")
-
-var nameIt = regexp.MustCompile(`(?m)^ +(\S+/\S+) -n \S+?(?::|  NOTE:) it was .*name it too`)
+var (
+	printedRewind = regexp.MustCompile("run `quorate (rewind [^`]*)`")
+	printedFirst  = regexp.MustCompile("run `quorate ([^`]*)` first")
+	nameIt        = regexp.MustCompile(`(?m)^ +(\S+/\S+) -n \S+?(?::|  NOTE:) it was .*name it too`)
+)
 
 // followAdvice does what a command that exited with 1 has said.
 func (r *trip) followAdvice() {
@@ -262,6 +264,11 @@ func (r *trip) followAdvice() {
 		}
 		if command := printedRewind.FindStringSubmatch(r.output); command != nil && args == r.args {
 			args = command[1]
+		}
+		if command := printedFirst.FindStringSubmatch(r.output); command != nil {
+			r.run(command[1])
+			r.run(args)
+			continue
 		}
 		if strings.Contains(r.output, "restart kube-controller-manager") {
 			r.restart("kube-controller-manager")

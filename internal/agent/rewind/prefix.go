@@ -171,7 +171,7 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 	defer wanted.Close()
 	live := pr.keysOf(p.etcd)
 	defer live.Close()
-	objects := kubedata.NewPrefixValues(live, q.AllowOldKey)
+	objects := kubedata.NewPrefixValues(live, p.request, q.AllowOldKey)
 	p.request.NeedsOwnRevision, p.request.Adapt = kubedata.IsObject, objects.Adapt
 	err = backup.Sparing(ctx, dir, func(ctx context.Context) (err error) {
 		p.Plan, err = putback.Prepare(ctx, live, p.request, keyfile.Read(wanted), dir)
