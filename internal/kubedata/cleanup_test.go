@@ -79,6 +79,16 @@ func TestCleanup(t *testing.T) {
 			r.lists("widget.example.org/widget", "secret/widget")
 			r.undelete("wd/widget", "widget widget", allBack)
 		},
+		"a kept record stays uninstalled through a key rotation": func(r *rig) {
+			h := helm{rig: r, encrypts: true}
+			h.deploy(1)
+			r.hours(1)
+			h.beginUninstall(1)
+			h.set(1, uninstalled)
+			r.hours(1)
+			h.set(1, uninstalled)
+			h.comesBack("helm/blog", 1)
+		},
 		"a cancellation is not held back": func(r *rig) {
 			r.put(widget, byOperator)
 			r.put(dbClaim, byPerson)

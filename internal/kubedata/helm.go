@@ -161,7 +161,8 @@ func (r releaseLog) addUninstall(changes []recordChange) (count int) {
 	u := &deletion{Name: r.release, header: header{Opaque: mark.opaque}, created: mark.created, began: mark.at}
 	u.parts = []*deletion{{Name: mark.record, created: mark.created, began: mark.at}}
 	for _, c := range changes {
-		isMark := !c.putBack && (c.status == uninstalling || c.status == uninstalled)
+		isEncryptedAgain := c.record == mark.record && c.isEncryptedUpdate() // as by a key rotation
+		isMark := !c.putBack && (c.status == uninstalling || c.status == uninstalled) || isEncryptedAgain
 		if !isMark && c.version > 0 || !inOneHistory(c.at, mark.at) {
 			u.ended = cmp.Or(u.ended, c.at)
 			break

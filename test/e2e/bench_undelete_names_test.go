@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// BenchmarkUndeleteNames brings back ClusterRoles among 30,000 custom resources, which are stored
+// BenchmarkUndeleteNames brings back ClusterRoles, and undoes an edit, among 30,000 custom resources, which are stored
 // as JSON and each have an owner. Hardly any log follows the snapshot, so a restore is at its fastest.
 func BenchmarkUndeleteNames(b *testing.B) {
 	const objects, names, rounds = 30_000, 100, 5
@@ -24,6 +24,8 @@ func BenchmarkUndeleteNames(b *testing.B) {
 	r.voters(time.Minute, "a")
 	k := kubeKeys{r, r.client("a"), "/registry/"}
 	k.put("namespaces/default", "Namespace", "")
+	r.put(k.client, "/registry/apiextensions.k8s.io/customresourcedefinitions/things.example.org",
+		`{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","spec":{"group":"example.org","names":{"kind":"Thing","plural":"things"}}}`)
 	for some := range slices.Chunk(objectsFrom(0, objects), 100) {
 		var puts []clientv3.Op
 		for _, i := range some {
@@ -39,7 +41,7 @@ func BenchmarkUndeleteNames(b *testing.B) {
 	}
 	r.backup(a)
 
-	var restore, one, many []float64
+	var restore, one, many, versions, edit []float64
 	for range rounds {
 		before, err := k.client.Put(b.Context(), "k", "v")
 		must(b, err)
@@ -49,6 +51,9 @@ func BenchmarkUndeleteNames(b *testing.B) {
 		one = append(one, secondsOf(b, r, "undelete", "--yes", a.agentFlag(), roles[0]))
 		r.awaitShipped(k.client)
 		many = append(many, secondsOf(b, r, append([]string{"undelete", "--yes", a.agentFlag()}, roles[1:]...)...))
+		r.putStored(k.client, "/registry/example.org/things/default/0", strings.Replace(ownedThing(0), `"k0"`, `"edited"`, 1))
+		versions = append(versions, secondsOf(b, r, "rewind", a.agentFlag(), "things.example.org/0"))
+		edit = append(edit, secondsOf(b, r, "rewind", "--yes", a.agentFlag(), "things.example.org/0", "--at", fmt.Sprint(before.Header.Revision)))
 		if back := len(kubeKeys{r, k.client, "/registry/clusterroles/"}.all()); back != len(roles) {
 			b.Fatalf("etcd has %d ClusterRoles, want %d", back, len(roles))
 		}
@@ -57,6 +62,8 @@ func BenchmarkUndeleteNames(b *testing.B) {
 	b.Logf("seconds for a restore %.2f, one name %.2f, and 100 names %.2f", restore, one, many)
 	row(b, "s to undelete one name among 30,000 objects, against a restore", "%.2f", middle(one), middle(restore), middle(one)/middle(restore), "<= 2")
 	row(b, "s to undelete 100 names, against one", "%.2f", middle(many), middle(one), middle(many)/middle(one), "<= 1.5")
+	row(b, "s to list an object's versions, against a restore", "%.2f", middle(versions), middle(restore), middle(versions)/middle(restore), "<= 2")
+	row(b, "s to rewind an object, against a restore", "%.2f", middle(edit), middle(restore), middle(edit)/middle(restore), "<= 3")
 }
 
 // ownedThing is a custom resource of 2 KiB.

@@ -92,7 +92,7 @@ func (n *node) try(script string) (string, error) {
 	if n.pid != "" {
 		cmd = exec.CommandContext(ctx, "nsenter", "--target", n.pid, "--net", "--pid", "--mount", "--uts", "--wd", "bash", "-ec", script)
 	}
-	cmd.Dir, cmd.WaitDelay = n.dir, time.Second
+	cmd.Dir, cmd.WaitDelay = n.dir, 10*time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%s: %w\n%s", script, err, out)

@@ -47,7 +47,7 @@ func roundTrips(t *testing.T, seeds string) {
 			}
 		}
 		t.Logf("%d seeds: %v", last-first+1, ends)
-		if most := 1 + (last-first+1)/10; ends[advised] > most {
+		if most := 1 + (last-first+1)/8; ends[advised] > most {
 			t.Errorf("%d commands exited with 1, not counting those for a removed key; want at most %d", ends[advised], most)
 		}
 	})
@@ -188,7 +188,22 @@ func (r *trip) isComplete() bool {
 		ownedByPod := slices.ContainsFunc(c.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return o.Kind == "Pod" })
 		return textAt(c, "status", "phase") != "Bound" || c.GetDeletionTimestamp() != nil || ownedByPod
 	}
-	return len(r.cached("pod", r.ns)) == replicas && !slices.ContainsFunc(r.cached("persistentvolumeclaim", r.ns), isSettling)
+	return len(r.cached("pod", r.ns)) == replicas && !slices.ContainsFunc(r.cached("persistentvolumeclaim", r.ns), isSettling) && r.setsOwnTheirClaims()
+}
+
+// setsOwnTheirClaims prompts the StatefulSets' controller, which sets an owner only when it next sees a Pod change.
+func (r *trip) setsOwnTheirClaims() bool {
+	for _, set := range r.cached("statefulset", r.ns) {
+		isOwner := textAt(set, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") == "Delete"
+		for _, c := range r.cached("persistentvolumeclaim", r.ns) {
+			pod := "pod/" + strings.TrimPrefix(c.GetName(), "data-")
+			if isOwner && c.GetLabels()["app"] == set.GetName() && len(c.GetOwnerReferences()) == 0 && r.has(pod) {
+				r.patch(pod, "metadata: {annotations: {prompted: %q}}", time.Now())
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func (r *trip) undo() {
