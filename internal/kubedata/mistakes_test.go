@@ -215,7 +215,7 @@ func TestMadeAgain(t *testing.T) {
 			again(r, secret, precious, `"immutable":true`)
 			again(r, web, `"spec":{"selector":"a"}`, `"spec":{"selector":"b"}`)
 			again(r, dbClaim, `"spec":{"volumeName":"a"}`, `"spec":{"volumeName":"b"}`)
-			r.undelete("secret/db deploy/web pvc/data-db-0", "", "is immutable", "its field spec.selector change back", "save any data on the new volume")
+			r.undelete("secret/db deploy/web pvc/data-db-0", "", "is immutable", "change its field spec.selector back", "save any data on the new volume")
 		},
 		"keeps its addresses and its status": func(r *rig) {
 			again(r, svc, `"spec":{"clusterIP":"10.0.0.1","ports":[{"port":80,"nodePort":30001,"targetPort":8080}]}`,

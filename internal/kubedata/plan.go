@@ -187,7 +187,7 @@ func (p *Plan) blockOrphans(ctx context.Context) {
 // needs says what to do about a missing object that another needs.
 func (p *Plan) needs(n Name) string {
 	if c := p.byName[n]; c != nil && !n.isContainer() {
-		return fmt.Sprintf("its operator might replace %s with a new one. That does not come back: %s. To go on without it, create it yourself first", p.live.ref(n), c.Note)
+		return fmt.Sprintf("its operator might replace %s, which is missing (%s); to go on without the old one, create a new one first", p.live.ref(n), c.Note)
 	}
 	return fmt.Sprintf("%s does not exist; undelete or create that first", p.live.ref(n))
 }

@@ -152,7 +152,7 @@ func checkUpdate(n Name, old, now []byte, isSame bool) error {
 		before, _, _ := unstructured.NestedFieldNoCopy(was, strings.Split(name, ".")...)
 		after, _, _ := unstructured.NestedFieldNoCopy(is, strings.Split(name, ".")...)
 		if !reflect.DeepEqual(before, after) {
-			return fmt.Errorf("Kubernetes does not let its field %s change back", name)
+			return fmt.Errorf("no update may change its field %s back", name)
 		}
 	}
 	return nil

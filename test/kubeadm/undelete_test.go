@@ -131,7 +131,7 @@ func undeleteOwner(n *node) {
 	n.sh("kubectl -n apps delete database db")
 	n.awaitGone("statefulset/db pod/db-0 pvc/data-db-0 secret/password")
 	n.until("kubectl get pv apps | grep Released")
-	if o := n.undelete("database/db -n apps --dry-run")["Secret/password"]; o.Action != "left_out" || !strings.Contains(o.Note, "name it") {
+	if o := n.undelete("database/db -n apps --yes && exit 3; test $? = 1")["Secret/password"]; o.Action != "left_out" || !strings.Contains(o.Note, "name it") {
 		n.t.Errorf("want advice for a Secret whose owner cannot be read, got %+v", o)
 	}
 	n.t.Log(n.sh("quorate undelete database/db secret/password -n apps --yes"))
