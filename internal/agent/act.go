@@ -268,7 +268,7 @@ func (a *Agent) noteTransfer(d plan.Decision, err error) {
 	case errors.Is(err, handover.ErrBusy):
 		a.handover.Hurry()
 	default:
-		a.care.NoteUnburdened()
+		a.care.NoteUnburdened(err == nil && (d.Code == plan.LeaderSlow || d.Code == plan.LeaderBadLink))
 	}
 }
 

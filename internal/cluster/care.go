@@ -20,8 +20,8 @@ type Care struct {
 	Fsync   time.Duration `json:"fsync,omitempty"`   // how long its disk last took to make a few bytes durable
 	Room    int64         `json:"room,omitempty"`    // bytes that its data's disk has free, at least 1; 0: not known
 	Hears   []string      `json:"hears,omitempty"`   // the names of the agents that it has heard within seconds
-	Fsyncs  Fsyncs        `json:"fsyncs,omitzero"`
-	Links   []Link        `json:"links,omitempty"` // to each voter, by member ID
+	Fsyncs  Timing        `json:"fsyncs,omitzero"`   // its test fsyncs of the last ten seconds
+	Links   []Link        `json:"links,omitempty"`   // to each member, by member ID
 	// Stuck says that its etcd serves reads, while a write has waited for seconds and nothing commits.
 	Stuck bool `json:"stuck,omitempty"`
 	// Ails are the keeper's words on the voters that fare badly.
@@ -29,6 +29,8 @@ type Care struct {
 	// Unburdened is when a leader last lost leadership to a better voter, as far as
 	// this node knows.
 	Unburdened time.Time `json:"unburdened,omitzero"`
+	// Relief is what came of the last transfer to a faster voter that this node knows of.
+	Relief Relief `json:"relief,omitzero"`
 	// Placed is the last attempt to place the leader that this node knows of.
 	Placed      Placement `json:"placed,omitzero"`
 	LeaderZones []string  `json:"leader_zones,omitempty"` // this node's --leader-zones
@@ -49,6 +51,13 @@ type Care struct {
 type LedgerAccess struct {
 	FailsFor  time.Duration `json:"fails_for,omitempty"`  // its reads or its writes
 	TestedAgo time.Duration `json:"tested_ago,omitempty"` // since a test write passed; 0 while it fails
+}
+
+// Relief is a completed transfer of leadership to a faster voter. If it has turned out to be
+// futile, At is when a leader was last found slow in spite of it.
+type Relief struct {
+	At     time.Time `json:"at"`
+	Futile bool      `json:"futile,omitempty"`
 }
 
 // Placement is an attempt to transfer leadership to a preferred zone or region.

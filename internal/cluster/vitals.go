@@ -1,16 +1,28 @@
 package cluster
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// Fsyncs summarizes the test fsyncs of the last ten seconds. Low and High each leave out one
-// outlier in eight. The zero value means that nothing was measured.
-type Fsyncs struct {
+// Timing summarizes recent measurements. The zero value means that nothing was measured.
+type Timing struct {
 	Low    time.Duration `json:"low"`
 	Median time.Duration `json:"median"`
 	High   time.Duration `json:"high"`
 }
 
-// Link is what an agent has measured of the path to a voter's peer port. The link to its own
+// Summarize leaves one outlier in outlierIn out of Low, and as many out of High.
+func Summarize(took []time.Duration, outlierIn int) Timing {
+	n := len(took)
+	if n == 0 {
+		return Timing{}
+	}
+	took = slices.Sorted(slices.Values(took))
+	return Timing{Low: took[n/outlierIn], Median: took[n/2], High: took[n-1-n/outlierIn]}
+}
+
+// Link is what an agent has measured of the path to a member's peer port. The link to its own
 // member crosses no network, so it shows how much of the lateness a busy machine explains.
 type Link struct {
 	Member MemberID `json:"member"`
@@ -18,6 +30,8 @@ type Link struct {
 	// TCP retransmission. Neither includes the time for which the link was down.
 	Probes int `json:"probes,omitempty"`
 	Late   int `json:"late,omitempty"`
+	// Delay is how much longer than the link's fastest probe those took that were sent at a random moment.
+	Delay Timing `json:"delay,omitzero"`
 	// Failed is for how many rounds in a row a probe got no response.
 	Failed int `json:"failed,omitempty"`
 	// LargeOnly says that the small probes of the last failed round got through.

@@ -87,17 +87,12 @@ func betterJoiner(o Observation, h house) (j cluster.Report, isBetter bool) {
 	return j, o.Setbacks.last(j).IsZero() && !j.IsSlow()
 }
 
-// unblockRestarts moves leadership off a late leader for which a restart waits. If the other voters
-// are late too, the leader may be the cause: unless a disk explains it, leadership moves once to find out.
+// unblockRestarts moves leadership from a late leader for which a restart waits to a prompt voter.
 func unblockRestarts(o Observation, h house) (Decision, bool) {
 	self, _ := h.find(func(s standing) bool { return s.ID == o.Etcd.Value().MemberID })
 	waited, _ := self.longestBlocked(o, h)
 	to, found := successor(o, h)
-	if !found || waited < leaderBlocking || within(o.Now.Sub(o.Care.Unburdened), burdened) {
-		return Decision{}, false
-	}
-	hasMoved := within(o.Now.Sub(o.Care.Unburdened), waited)
-	if to.hampered(o) || o.isLate(to.Member) && hasMoved {
+	if !found || waited < leaderBlocking || within(o.Now.Sub(o.Care.Unburdened), burdened) || to.leadsPoorly(o) {
 		return Decision{}, false
 	}
 	return do(VerbKeep, LeaderLate, nil, TransferLeadership{To: to.ID, Name: to.Label()}), true

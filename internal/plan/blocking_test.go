@@ -215,15 +215,15 @@ func lateLeaderRows() map[string]row {
 	waits := func(d time.Duration) opt { return and(newCAAt("b", d), newCAAt("c", d)) }
 	everyone := answersLate("a", "b", "c")
 	return map[string]row{
-		"restarts wait for a late leader": {house3(answersLate("a"), waits(leaderBlocking)), moves},
-		"not for long":                    {house3(answersLate("a"), waits(leaderBlocking-1)), stays},
-		"for another voter":               {house3(answersLate("c"), waits(time.Hour)), stays},
-		"leadership has just moved":       {house3(answersLate("a"), waits(time.Hour), unburdened(time.Second)), stays},
-		"a minute ago":                    {house3(answersLate("a"), waits(time.Hour), unburdened(burdened)), moves},
-		"everyone is late":                {house3(everyone, waits(time.Hour)), moves},
-		"and moving has not helped":       {house3(everyone, waits(time.Hour), unburdened(burdened)), stays},
-		"the disks are slow":              {house3(everyone, slow("b"), slow("c"), waits(time.Hour)), "voter_slow"},
-		"nobody else can lead":            {see(size(2), keeping(voters("a", "b")...), answersLate("a"), newCAAt("b", time.Hour), down("b", 0), newCAAt("b", time.Hour)), "voter_unhealthy"},
+		"restarts wait for a late leader":      {house3(answersLate("a"), waits(leaderBlocking)), moves},
+		"not for long":                         {house3(answersLate("a"), waits(leaderBlocking-1)), stays},
+		"for another voter":                    {house3(answersLate("c"), waits(time.Hour)), stays},
+		"leadership has just moved":            {house3(answersLate("a"), waits(time.Hour), unburdened(time.Second)), stays},
+		"a minute ago":                         {house3(answersLate("a"), waits(time.Hour), unburdened(burdened)), moves},
+		"everyone is late":                     {house3(everyone, waits(time.Hour)), stays},
+		"the prompt voter would lose the lead": {house3(answersLate("a"), slow("a"), slow("c"), waits(time.Hour)), "leader_slow_no_successor"},
+		"the disks are slow":                   {house3(everyone, slow("b"), slow("c"), waits(time.Hour)), "voter_slow"},
+		"nobody else can lead":                 {see(size(2), keeping(voters("a", "b")...), answersLate("a"), newCAAt("b", time.Hour), down("b", 0), newCAAt("b", time.Hour)), "voter_unhealthy"},
 	}
 }
 

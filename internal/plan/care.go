@@ -17,6 +17,8 @@ type Care struct {
 	// Unburdened is when a leader last lost leadership to a better voter, by any
 	// agent's word.
 	Unburdened time.Time `json:"unburdened,omitzero"`
+	// Relief is what came of the last transfer to a faster voter, by any agent.
+	Relief cluster.Relief `json:"relief,omitzero"`
 	// Outdone is since when Outdone has held in this term.
 	Outdone time.Time `json:"outdone,omitzero"`
 	// Misplaced is since when Misplaced has held in every round. Placed is the last attempt

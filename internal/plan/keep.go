@@ -354,7 +354,7 @@ func surplus(o Observation, h house) (standing, bool) {
 			return 3
 		case !s.healthy:
 			return 2
-		case s.leadsPoorly(o):
+		case s.isImpaired(o):
 			return 1
 		}
 		return 0

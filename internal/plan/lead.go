@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// Leadership goes to a voter that is clearly better than the leader, as vitals.go defines it.
+// Leadership goes to a voter that makes a quorum commit clearly faster, as pace.go defines it.
 // The leader's agent transfers it. If the leader's links reach no quorum, that agent hears too
 // little to choose, and Raft cannot bring a successor up to date. A follower then calls an election.
 
@@ -18,8 +18,11 @@ const (
 	outdoneFor = 5 * time.Second
 	// electAfter is that time for the follower with the longest log. Each next one waits as long again.
 	electAfter = 2 * time.Second
-	// burdened is the least time between two transfers: a fault may follow the leader's load.
+	// burdened is the least time between two transfers. If a leader is outdone again within that
+	// time, the transfer was futile: the slowness follows the leader's load, or leadership came back.
 	burdened = time.Minute
+	// futileFor is how long no leader must have been slow, before a futile transfer is forgotten.
+	futileFor = time.Hour
 )
 
 // The reasons for a transfer to a better voter.
@@ -47,29 +50,60 @@ func Outdone(o Observation) bool {
 	return len(electable(o)) > 0
 }
 
-// betterVoters returns the voters that outdo the leader, and to which it can send its log.
+// betterVoters returns the voters that would commit faster than the leader, and to which it can send its log.
 func betterVoters(o Observation, h house) []standing {
 	p := measure(o)
 	self := p.of(o.Etcd.Value().MemberID)
 	return slices.DeleteFunc(slices.Clone(h.voters), func(s standing) bool {
-		return !p.outdoes(p.of(s.ID), self) || between(self, p.of(s.ID)).down
+		return !p.commitsFaster(p.of(s.ID), self) || between(self, p.of(s.ID)).down
 	})
+}
+
+// fasterLeader returns the fittest of the better voters, once there has been one for outdoneFor.
+func fasterLeader(o Observation, h house) (to standing, worse handicap, found bool) {
+	if sinceOrZero(o.Now, o.Care.Outdone) < outdoneFor {
+		return to, worse, false
+	}
+	p := measure(o)
+	to, found = fittest(o, h, betterVoters(o, h))
+	return to, p.handicap(p.of(o.Etcd.Value().MemberID), p.of(to.ID)), found
+}
+
+// isFutile reports that a transfer has been tried against this handicap, and did not help. A cut
+// link does not follow the leader's load.
+func (worse handicap) isFutile(o Observation) bool {
+	switch last := o.Care.Relief; {
+	case worse.isCut:
+		return false
+	case last.Futile:
+		return within(o.Now.Sub(last.At), futileFor)
+	default:
+		return o.Care.Outdone.After(last.At) && o.Care.Outdone.Sub(last.At) < burdened
+	}
+}
+
+// NextRelief returns Care.Relief after this observation.
+func NextRelief(o Observation) cluster.Relief {
+	if o.Care.Outdone.IsZero() {
+		return o.Care.Relief
+	}
+	if _, worse, found := fasterLeader(o, survey(o)); found && worse.isFutile(o) {
+		return cluster.Relief{At: o.Now, Futile: true}
+	}
+	return o.Care.Relief
 }
 
 // unburden is the leader's part of the rule. Everybody stays a member.
 func unburden(o Observation, h house) (Decision, bool) {
-	if within(o.Now.Sub(o.Care.Unburdened), burdened) {
+	isEarly := !o.Care.Outdone.IsZero() && o.Now.Sub(o.Care.Outdone) < outdoneFor
+	switch to, worse, found := fasterLeader(o, h); {
+	case isEarly || within(o.Now.Sub(o.Care.Unburdened), burdened):
 		return Decision{}, false
-	}
-	if sinceOrZero(o.Now, o.Care.Outdone) >= outdoneFor {
-		if to, ok := fittest(o, h, betterVoters(o, h)); ok && !to.comesBack(o) {
-			p := measure(o)
-			worse := p.handicap(p.of(o.Etcd.Value().MemberID), p.of(to.ID))
-			code := map[string]Code{ailsSlow: LeaderSlow, ailsBadLink: LeaderBadLink}[worse.kind]
-			return do(VerbKeep, code, nil, TransferLeadership{To: to.ID, Name: to.Label()}).addingMeasured("", worse.why), true
-		}
-	} else if !o.Care.Outdone.IsZero() {
-		return Decision{}, false
+	case found && worse.isFutile(o):
+		return do(VerbKeep, "leader_transfer_futile", nil).addingMeasured("", worse.why), true
+	case found && !to.comesBack(o):
+		code := map[string]Code{ailsSlow: LeaderSlow, ailsBadLink: LeaderBadLink}[worse.kind]
+		return do(VerbKeep, code, nil, TransferLeadership{To: to.ID, Name: to.Label()}).addingMeasured("", worse.why), true
 	}
 	return do(VerbKeep, "leader_slow_no_successor", nil), o.Care.Own.Slow
 }

@@ -24,7 +24,7 @@ func cares(name string, f func(*cluster.Care)) opt {
 // fsyncs gives a disk its low and high milliseconds.
 func fsyncs(name string, low, high time.Duration) opt {
 	return cares(name, func(c *cluster.Care) {
-		c.Fsyncs = cluster.Fsyncs{Low: low * time.Millisecond, Median: (low + high) / 2 * time.Millisecond, High: high * time.Millisecond}
+		c.Fsyncs = cluster.Timing{Low: low * time.Millisecond, Median: (low + high) / 2 * time.Millisecond, High: high * time.Millisecond}
 	})
 }
 
@@ -86,9 +86,9 @@ func comparedFive(opts ...opt) Observation {
 func leadRows() map[string]row {
 	const (
 		stays   = "keep: no membership change is needed (3 of 3 voters healthy)"
-		forDisk = "keep: transferring leadership because the leader's disk is slow (an fsync takes "
+		forDisk = "keep: transferring leadership because the leader is slow (an fsync takes "
 		forLink = "keep: transferring leadership to a voter with better links ("
-		named   = "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; "
+		named   = "keep: a voter is slow; it stays a member (3 of 3 voters healthy; "
 		badLink = "keep: a voter's links drop packets; it stays a member (3 of 3 voters healthy; "
 		slowA   = "a: slow, an fsync takes 300ms, against 2ms on b, 2ms on c)"
 	)
@@ -103,10 +103,10 @@ func leadRows() map[string]row {
 		"all are equally slow":     {compared(a300, fsyncs("b", 300, 300), fsyncs("c", 300, 300)), stays},
 		"the others are erratic":   {compared(a300, fsyncs("b", 2, 92), fsyncs("c", 2, 92)), stays},
 		"the others are unknown":   {compared(a300, fsyncs("b", 0, 0), fsyncs("c", 0, 0)), stays},
-		"one other is known":       {compared(a300, fsyncs("b", 0, 0)), forDisk + "300ms, against 2ms on c): TransferLeadership{c}"},
-		"an older agent is faster": {compared(a300, fsyncs("b", 300, 300), olderAgent("c", time.Millisecond)), forDisk + "300ms, against 300ms on b, 1ms on c): TransferLeadership{c}"},
+		"one other is known":       {compared(a300, fsyncs("b", 0, 0)), named + "a: slow, an fsync takes 300ms, against 2ms on c)"},
+		"an older agent is faster": {compared(a300, olderAgent("c", time.Millisecond)), forDisk + "300ms, against 2ms on b, 1ms on c): TransferLeadership{b}"},
 		"an older agent's outlier": {compared(olderAgent("c", 900*time.Millisecond)), stays},
-		"all are very slow":        {compared(slow("a"), slow("b"), slow("c"), func(o *Observation) { o.Care.Outdone = time.Time{} }), "keep: the leader's disk is slow, but no other voter can take over"},
+		"all are very slow":        {compared(slow("a"), slow("b"), slow("c"), func(o *Observation) { o.Care.Outdone = time.Time{} }), "keep: the leader's disk is slow, but no other voter can take over and commit faster"},
 		"a pause":                  {compared(a300, paused), "keep: maintenance is paused (ann: upgrade)"},
 
 		"cut from b":                  {compared(linked(cutLink, "ab")), forLink + "packets between it and b are dropped; c reaches 1 of the 1 remaining voters): TransferLeadership{c}"},

@@ -89,7 +89,7 @@ func (s standing) lateAfterRemoval(o Observation, h house) []cluster.Member {
 // one slow fsync counts.
 func (s standing) lateAfterPromotion(o Observation, h house) []cluster.Member {
 	r, _ := o.reportOf(s.Member)
-	if o.isLate(s.Member) || r.Care.Fsync >= SlowFsync {
+	if o.isLate(s.Member) || r.Care.Fsync >= SlowFsync || s.isAsSlow(o) {
 		return s.neededIfLate(o, h)
 	}
 	return nil
@@ -107,9 +107,10 @@ func (s standing) neededIfLate(o Observation, h house) []cluster.Member {
 
 // isUnmeasured reports that the quorum would need this learner, and that its first test fsync is still
 // under way. A voter whose fsyncs outlast the election timeout would cost the leader its quorum.
+// Beside a slow voter the learner is measured for all of measureLimit, to compare the two.
 func (s standing) isUnmeasured(o Observation, h house) bool {
 	r, responds := o.reportOf(s.Member)
-	awaited := responds && r.Care.Fsync == 0 && s.probe.Blocking < measureLimit
+	awaited := responds && (r.Care.Fsync == 0 || len(slowPaces(o)) > 0) && s.probe.Blocking < measureLimit
 	return awaited && len(s.neededIfLate(o, h)) > 0
 }
 

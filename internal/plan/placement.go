@@ -48,6 +48,8 @@ func place(o Observation, h house) (Decision, bool) {
 		return Decision{}, false
 	case within(o.Now.Sub(o.Care.Placed.At), placePause(o.Care.Placed)) || within(o.Now.Sub(o.Care.Unburdened), placeAfterSlow):
 		return Decision{}, false
+	case within(o.Care.Relief.At.Sub(o.Care.Placed.At), burdened) && within(o.Now.Sub(o.Care.Placed.At), setbackCounts): // it was undone at once
+		return Decision{}, false
 	case !undisturbed(o, h):
 		return Decision{}, false
 	case !slices.Equal(r.Care.LeaderZones, o.Settings.LeaderZones): // it might send leadership back

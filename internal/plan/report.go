@@ -52,7 +52,7 @@ func (p Process) reportVersions(r *cluster.Report) {
 
 func reportedCare(o Observation) cluster.Care {
 	c := o.Care.Own
-	c.Hashes, c.Unburdened = o.Care.Hashes, o.Care.Unburdened
+	c.Hashes, c.Unburdened, c.Relief = o.Care.Hashes, o.Care.Unburdened, o.Care.Relief
 	c.Placed, c.LeaderZones = o.Care.Placed, o.Settings.LeaderZones
 	if o.Members.Known() {
 		c.Torn = Torn(o)

@@ -194,7 +194,7 @@ func rollRows() map[string]row {
 	const done = "roll: every member has restarted (roll 4): WriteRoll{entry 5: restart done}"
 	const open = "roll: the members are restarting one at a time "
 	return map[string]row{
-		"a restart, and the leader's disk is slow":   {restart(slow("a")), "keep: transferring leadership because the leader's disk is slow (an fsync takes 2s, against 2ms on b, 2ms on c): TransferLeadership{b}"},
+		"a restart, and the leader's disk is slow":   {restart(slow("a")), "keep: transferring leadership because the leader is slow (an fsync takes 2s, against 2ms on b, 2ms on c): TransferLeadership{b}"},
 		"a restart, and the keys are to be compared": {restart(hourly), "keep: comparing the members' key hashes: CompareHashes{}"},
 		"a restart is done":                          {restart(), done},
 		"a later entry's is":                         {restart(orderedAs(2)), "roll: every member has restarted (roll 2): WriteRoll{entry 5: restart done}"},

@@ -34,7 +34,11 @@ func Listen(o Observation, passed time.Duration) map[cluster.MemberID]Probe {
 		default:
 			p.Silent = 0
 		}
-		if f.Kind != ailsUncertain && f.Kind != ailsUnheard {
+		switch f.Kind {
+		case ailsUncertain, ailsUnheard:
+		case ailsSlowToo:
+			p.Ailed = cluster.Ailment{}
+		default:
 			p.Ailed = f
 		}
 		if p.Blocking += max(passed, time.Nanosecond); !s.blocks(o, h) {

@@ -107,7 +107,8 @@ func listenRows() map[string]row {
 		"its etcd follows nobody": {own(func(*cluster.Report) {}), "0s cut off"},
 		"its etcd starts":         {own(func(r *cluster.Report) { r.Etcd.MemberID = 0 }), "0s starting"},
 		"its etcd is paused":      {own(func(r *cluster.Report) { r.Care.Paused = true }), "0s paused"},
-		"its disk is slow":        {own(func(r *cluster.Report) { r.Care.Slow = true }), "0s slow"},
+		"its disk is slow":        {c(slow("c")), "0s slow"},
+		"and none is faster":      {own(func(r *cluster.Report) { r.Care.Slow = true }), "0s "},
 		"a learner's is down":     {house3(func(o *Observation) { o.Members = cluster.Known(of(voters("a", "b"), learner("c"))) }, unwell("c", noEtcd), quiet("c", 0)), "2s down"},
 		"nobody looks at it":      {house3(down("c", time.Minute), func(o *Observation) { o.Probes = nil }), "0s "},
 	}

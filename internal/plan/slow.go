@@ -12,6 +12,7 @@ import (
 const (
 	ailsPaused    = "paused"
 	ailsSlow      = "slow"
+	ailsSlowToo   = "slow too" // no other voter is clearly faster, so it is not named
 	ailsBadLink   = "bad link"
 	ailsHung      = "hung"
 	ailsCutOff    = "cut off"
@@ -26,8 +27,8 @@ const (
 // BadLink is the kind of ailment of a voter whose links drop packets.
 const BadLink = ailsBadLink
 
-// SlowDisk is the kind of ailment of a voter whose fsyncs are slow.
-const SlowDisk = ailsSlow
+// SlowVoter is the kind of ailment of a voter that is clearly slower than another.
+const SlowVoter = ailsSlow
 
 // lookedFor is how long a new leader looks for an etcd that is well by its own agent's
 // word before it says that it does not reach it: two time-outs of a look.
@@ -55,7 +56,7 @@ func (s standing) ailment(o Observation) cluster.Ailment {
 		last.Why += ", at its last report"
 		return last
 	}
-	if f.Kind == "" {
+	if f.Kind == "" || f.Kind == ailsSlowToo {
 		f = s.handicapped(o)
 	}
 	return f
@@ -84,8 +85,10 @@ func (s standing) finding(o Observation) cluster.Ailment {
 	switch {
 	case care.Paused:
 		return is(ailsPaused, "its etcd is stopped by a signal")
+	case care.Slow && measure(o).isOutpaced(vitals{s.Member, care}):
+		return is(ailsSlow, measure(o).describePace(vitals{s.Member, care}))
 	case care.Slow:
-		return is(ailsSlow, measure(o).describeDisk(vitals{s.Member, care}))
+		return is(ailsSlowToo)
 	case s.healthy:
 		return cluster.Ailment{}
 	case care.Hung && care.Loading:
@@ -144,15 +147,21 @@ func Ailments(o Observation) (all []Ailment) {
 	return all
 }
 
-// hampered says that the voter's disk or links make it a poor leader.
+// hampered says that the voter's pace or links make it a poor leader.
 func (s standing) hampered(o Observation) bool {
 	kind := s.ailment(o).Kind
 	return kind == ailsSlow || kind == ailsBadLink
 }
 
-// leadsPoorly reports that the voter is hampered, late for any other reason, or cannot use the ledger.
-func (s standing) leadsPoorly(o Observation) bool {
+// isImpaired reports that the voter is hampered, late for any other reason, or cannot use the ledger.
+func (s standing) isImpaired(o Observation) bool {
 	return s.hampered(o) || o.isLate(s.Member) || s.isStoreless(o)
+}
+
+// leadsPoorly reports that no transfer that could wait should choose the voter.
+func (s standing) leadsPoorly(o Observation) bool {
+	p := measure(o)
+	return s.isImpaired(o) || p.losesQuorum(p.of(s.ID))
 }
 
 // comesBack says that the voter's etcd restarts, or that it is next: it may just have handed

@@ -19,7 +19,7 @@ func slow(name string) opt {
 		for i := range o.Reports {
 			fast(&o.Reports[i].Care)
 		}
-		cares(name, func(c *cluster.Care) { c.Slow, c.Fsync, c.Fsyncs = true, 2*time.Second, cluster.Fsyncs{} })(o)
+		cares(name, func(c *cluster.Care) { c.Slow, c.Fsync, c.Fsyncs = true, 2*time.Second, cluster.Timing{} })(o)
 		outdoneSince(outdoneFor)(o)
 	}
 }
@@ -46,32 +46,33 @@ func unburdened(ago time.Duration) opt {
 func isStale(name string) opt { return says(name, func(r *cluster.Report) { r.Stale.Why = "x" }) }
 
 func slowRows() map[string]row {
+	const noFaster = "keep: the leader's disk is slow, but no other voter can take over and commit faster"
 	const (
 		proves = "keep: a voter is unhealthy; it stays a member because it is not known to be lost (2 of 3 voters healthy"
 	)
 	hands := func(b, c, to string) string {
-		return "keep: transferring leadership because the leader's disk is slow (an fsync takes 2s, against " + b + " on b, " + c + " on c): TransferLeadership{" + to + "}"
+		return "keep: transferring leadership because the leader is slow (an fsync takes 2s, against " + b + " on b, " + c + " on c): TransferLeadership{" + to + "}"
 	}
 	nothing := func(*cluster.Report) {}
 	pausedEtcd := func(r *cluster.Report) { r.Care.Paused = true }
 	fullAndOne := and(peers("a", "b", "c", "d"), asks("d"))
 	return map[string]row{
-		"a slow follower":                        {house3(slow("c")), "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; c: slow, an fsync takes 2s, against 2ms on a, 2ms on b)"},
+		"a slow follower":                        {house3(slow("c")), "keep: a voter is slow; it stays a member (3 of 3 voters healthy; c: slow, an fsync takes 2s, against 2ms on a, 2ms on b)"},
 		"a slow leader":                          {house3(slow("a")), hands("2ms", "2ms", "b")},
-		"a slow leader, b is slow too":           {house3(slow("a"), slow("b")), hands("2s", "2ms", "c")},
-		"a slow leader, c is slow too":           {house3(slow("a"), slow("c"), probe("b", lagging)), hands("2ms", "2s", "b")},
-		"a slow leader, c may be interrupted":    {house3(cloud, slow("a"), slow("b"), func(o *Observation) { o.Machines.Uneasy = []string{"i-c"} }), hands("2s", "2ms", "c")},
-		"all disks are slow":                     {house3(slow("a"), slow("b"), slow("c")), "keep: the leader's disk is slow, but no other voter can take over"},
+		"a slow leader, b is slow too":           {house3(slow("a"), slow("b")), noFaster},
+		"a slow leader, c is slow too":           {house3(slow("a"), slow("c"), probe("b", lagging)), noFaster},
+		"a slow leader, all may be interrupted":  {house3(cloud, slow("a"), func(o *Observation) { o.Machines.Uneasy = []string{"i-b", "i-c"} }), hands("2ms", "2ms", "b")},
+		"all disks are slow":                     {house3(slow("a"), slow("b"), slow("c")), noFaster},
 		"the leader departs, all are slow":       {house3(cloud, slow("b"), slow("c"), state("a", cluster.Terminating)), "keep: transferring leadership before the leader is removed: TransferLeadership{b}"},
-		"a slow leader, the next one restarts":   {house3(slow("a"), says("b", func(r *cluster.Report) { r.Restarting = true })), "keep: the leader's disk is slow, but no other voter can take over"},
+		"a slow leader, the next one restarts":   {house3(slow("a"), says("b", func(r *cluster.Report) { r.Restarting = true })), noFaster},
 		"a slow leader, the next one is to":      {house3(slow("a"), says("b", func(r *cluster.Report) { r.Stale.Why = "x" })), hands("2ms", "2ms", "c")},
-		"a slow leader, all others are to":       {house5(slow("a"), isStale("b"), isStale("c"), isStale("d"), isStale("e")), "keep: the leader's disk is slow, but no other voter can take over"},
+		"a slow leader, all others are to":       {house5(slow("a"), isStale("b"), isStale("c"), isStale("d"), isStale("e")), noFaster},
 		"a slow leader, all are to restart":      {house3(slow("a"), isStale("b"), isStale("c"), func(o *Observation) { o.Process.Stale.Why = "x" }), hands("2ms", "2ms", "b")},
-		"a slow leader alone":                    {see(size(1), peers("a"), keeping(voters("a")...), slow("a")), "keep: the leader's disk is slow, but no other voter can take over"},
+		"a slow leader alone":                    {see(size(1), peers("a"), keeping(voters("a")...), slow("a")), noFaster},
 		"a slow leader, paused house":            {house3(slow("a"), paused), "keep: maintenance is paused (ann: upgrade)"},
-		"a slow leader, the lead moved just now": {house3(slow("a"), unburdened(59*time.Second)), "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; a: slow, an fsync takes 2s, against 2ms on b, 2ms on c)"},
+		"a slow leader, the lead moved just now": {house3(slow("a"), unburdened(59*time.Second)), "keep: a voter is slow; it stays a member (3 of 3 voters healthy; a: slow, an fsync takes 2s, against 2ms on b, 2ms on c)"},
 		"a slow leader, it moved a minute ago":   {house3(slow("a"), unburdened(time.Minute)), hands("2ms", "2ms", "b")},
-		"a slow leader, all others depart":       {house3(slow("a"), state("b", cluster.Terminating), state("c", cluster.Terminating)), "keep: the leader's disk is slow, but no other voter can take over"},
+		"a slow leader, all others depart":       {house3(slow("a"), state("b", cluster.Terminating), state("c", cluster.Terminating)), noFaster},
 		"paused":                                 {house3(unwell("c", pausedEtcd)), proves + "; c: paused, its etcd is stopped by a signal)"},
 		"paused for an hour, a newcomer waits":   {house3(unwell("c", pausedEtcd), fullAndOne), proves + "; c: paused, its etcd is stopped by a signal)"},
 		"hung for an hour, a newcomer waits":     {house3(unwell("c", func(r *cluster.Report) { r.Etcd, r.Care.Hung = cluster.EtcdState{Running: true}, true }), fullAndOne), "keep: removing a dead voter so that a joining node can replace it (d for c): RemoveMember{c}"},
@@ -93,7 +94,7 @@ func ailmentRows() map[string]row {
 	return map[string]row{
 		"all is well":          {house3(), ""},
 		"a follower says none": {ring("b", slow("a")), ""},
-		"all disks are slow":   {house3(slow("a"), slow("b"), slow("c")), "a slow; b slow; c slow"},
+		"all disks are slow":   {house3(slow("a"), slow("b"), slow("c")), ""},
 		"its etcd is down":     {house3(unwell("c", func(r *cluster.Report) { r.Etcd = cluster.EtcdState{} })), "c down"},
 		"it runs no more":      {house3(unwell("c", func(r *cluster.Report) { r.Etcd.Running = false })), "c down"},
 		"its etcd runs":        {house3(unwell("c", nothing)), "c cut off"},

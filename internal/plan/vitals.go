@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -12,9 +11,6 @@ import (
 // This file compares two voters as leaders. The margins are wide enough that equal noise, of any
 // size, makes neither of them worse.
 const (
-	// A disk is worse if its fast fsyncs take diskFactor times the other's slow ones, plus diskMargin.
-	diskFactor = 3
-	diskMargin = 25 * time.Millisecond
 	// Links are worse if they have lossFactor times the other's late probes, plus lossMargin.
 	lossFactor = 4
 	lossMargin = 16
@@ -54,19 +50,6 @@ func (p panel) of(id cluster.MemberID) vitals {
 	return voter
 }
 
-// fsyncs falls back on the last measurement until there are enough samples. That one shows a slow disk
-// only if the agent says so itself.
-func (v vitals) fsyncs() cluster.Fsyncs {
-	switch c := v.care; {
-	case c.Fsyncs.High > 0:
-		return c.Fsyncs
-	case c.Slow:
-		return cluster.Fsyncs{Low: c.Fsync, Median: c.Fsync, High: c.Fsync}
-	default:
-		return cluster.Fsyncs{Median: c.Fsync, High: c.Fsync}
-	}
-}
-
 // link is the path between two voters, as both ends have measured it. It is neither up nor down
 // if it is not measured, or has only begun to fail or to work.
 type link struct {
@@ -90,21 +73,22 @@ func between(a, b vitals) link {
 
 // handicap is how one voter is clearly worse than another. The zero value says that it is not.
 type handicap struct {
-	kind string // of ailment
-	why  string // with both voters' metrics
+	kind  string // of ailment
+	why   string // with both voters' metrics
+	isCut bool   // it reaches fewer voters
 }
 
 // handicap compares links only by the paths to the remaining voters: the two share the one between them.
 func (p panel) handicap(v, than vitals) handicap {
 	thirds := slices.DeleteFunc(slices.Clone(p), func(x vitals) bool { return x.ID == v.ID || x.ID == than.ID })
 	if why := fewerLinks(v, than, thirds); why != "" {
-		return handicap{ailsBadLink, why}
+		return handicap{kind: ailsBadLink, why: why, isCut: true}
 	}
-	if ours, theirs := v.fsyncs(), than.fsyncs(); theirs.High > 0 && ours.Low >= diskFactor*theirs.High+diskMargin {
-		return handicap{ailsSlow, p.describeDisk(v)}
+	if isFaster(p.pace(than).High, p.pace(v).Low) {
+		return handicap{kind: ailsSlow, why: p.describePace(v)}
 	}
 	if why := lossierLinks(v, than, thirds); why != "" {
-		return handicap{ailsBadLink, why}
+		return handicap{kind: ailsBadLink, why: why}
 	}
 	return handicap{}
 }
@@ -165,19 +149,3 @@ func lossierLinks(v, than vitals, thirds []vitals) string {
 }
 
 func share(part, of int) float64 { return float64(part) / float64(max(of, 1)) }
-
-// describeDisk gives the voter's median fsync beside those of the others.
-func (p panel) describeDisk(v vitals) string {
-	text := "an fsync takes " + roundFsync(v.fsyncs().Median)
-	joint := ", against "
-	for _, other := range p {
-		if took := other.fsyncs().Median; other.ID != v.ID && took > 0 {
-			text, joint = text+joint+roundFsync(took)+" on "+other.Label(), ", "
-		}
-	}
-	return text
-}
-
-func roundFsync(d time.Duration) string {
-	return max(d.Round(time.Millisecond), time.Millisecond).String()
-}

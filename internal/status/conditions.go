@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
@@ -82,7 +81,7 @@ func (f facts) clones() []sighting {
 
 func (f facts) impairments() (all []sighting) {
 	for _, n := range f.Nodes {
-		addsNothing := n.isUnhealthyVoter() && n.Ailment != plan.SlowDisk && n.Ailment != plan.BadLink // an earlier finding names it
+		addsNothing := n.isUnhealthyVoter() && !n.isHampered() // an earlier finding names it
 		if n.Ails != "" && !addsNothing {
 			all = append(all, sighting{nodes: []string{n.Name}, details: []string{n.DescribeAilment()}, saysWho: true})
 		}

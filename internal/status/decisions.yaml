@@ -368,6 +368,8 @@
       follow: voter_impaired
     - code: leader_slow_no_successor
       follow: voter_impaired
+    - code: leader_transfer_futile
+      follow: voter_impaired
     - code: disk_clone
       follow: disk_clone
       stop: Two machines would vote as one member.

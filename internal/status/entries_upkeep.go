@@ -58,7 +58,7 @@ var upkeepEntries = []entry{{
 }, {
 	code:          CodeVoterImpaired,
 	when:          facts.impairments,
-	advice:        "run `quorate doctor` there, and fix its disk or network",
+	advice:        "run `quorate doctor` there, and fix its disk, CPU or network",
 	section:       "runbook.md#etcd-is-slow",
 	summary:       "etcd on {nodes} is slow, paused or hard to reach.",
 	effect:        "This loses no data. Requests may be slow, and much slower or impossible if another voter fails.",
@@ -66,9 +66,9 @@ var upkeepEntries = []entry{{
 	owners:        ownersMembers,
 	sparesBackups: true,
 	variants: []variant{{
-		name:    "slow_disk",
-		is:      ailOnly(plan.SlowDisk),
-		summary: "The disk of {nodes} is much slower than those of the other voters.",
+		name:    "slow",
+		is:      ailOnly(plan.SlowVoter),
+		summary: "etcd on {nodes} is much slower than on another voter.",
 		effect:  "This loses no data. Requests through that member are slow, and all requests will be if the quorum comes to need it.",
 	}, {
 		name:    "bad_link",

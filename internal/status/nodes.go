@@ -20,6 +20,12 @@ func (n Node) isUnhealthyVoter() bool {
 	return n.Votes() && n.Health != "healthy" && n.Health != NotChecked && !n.Vouched
 }
 
+// isHampered reports that the leader's agent has found the voter clearly worse than another.
+func (n Node) isHampered() bool { return n.Ailment == plan.SlowVoter || n.Ailment == plan.BadLink }
+
+// isSlow reports that the node answers late, or is a voter whose fsyncs outlast the election timeout.
+func (n Node) isSlow() bool { return n.Slow || n.Votes() && n.Fsync >= plan.SlowFsync }
+
 // isSlowLearner reports that the node is a learner that the quorum should not depend on.
 func (n Node) isSlowLearner() bool {
 	return n.Role == "learner" && (n.Slow || n.Fsync >= plan.SlowFsync)

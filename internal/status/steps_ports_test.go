@@ -17,7 +17,7 @@ func TestNextOpensTheBlockedPort(t *testing.T) {
 	}{
 		"it is the only fault": {impaired(plan.BadLink, false), 2},
 		"with --backup-only":   {impaired(plan.BadLink, true), 1},
-		"beside a slow disk":   {impaired(plan.SlowDisk, false), 2},
+		"beside a slow disk":   {impaired(plan.SlowVoter, false), 2},
 		"without quorum":       {Status{State: NoQuorum, Code: CodeNoLeader}, 2},
 	} {
 		row.status.BlockedPorts = []BlockedPort{{Node: "c", Address: "10.0.0.3:12380", From: []string{"a", "b"}}}

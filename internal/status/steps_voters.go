@@ -93,23 +93,22 @@ func speedUp(s Status, _ Finding) []Action {
 }
 
 func repairVoter(s Status, _ Finding) []Action {
-	return append([]Action{doctor("Repair that machine's disk or network. Measure both there:")}, heldRoll(s)...)
+	return append([]Action{doctor("Check that machine's CPU, memory, disk and network. Measure the last two there:")}, heldRoll(s)...)
 }
 
 // slowMinority is the step for a few slow members among prompt ones, or nil if a majority is slow.
 func slowMinority(s Status) []Action {
-	isSlow := func(n Node) bool { return n.Slow }
-	prompt := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return n.Slow || !n.Votes() })
-	if 2*len(prompt) <= s.Voters || !s.some(isSlow) {
+	prompt := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return n.isSlow() || !n.Votes() })
+	if 2*len(prompt) <= s.Voters || !s.some(Node.isSlow) {
 		return nil
 	}
-	return []Action{doctor("Only etcd on " + s.who(isSlow) + " is slow, and the other voters are a quorum. " +
+	return []Action{doctor("Only etcd on " + s.who(Node.isSlow) + " is slow, and the other voters are a quorum. " +
 		"Check that machine's CPU, memory and disk. If it is fine, restart its quorate service. Measure its disk and network:")}
 }
 
 // heldRoll is the step for a rolling restart that waits for a slow voter, or nil.
 func heldRoll(s Status) []Action {
-	isSlow := func(n Node) bool { return n.Votes() && (n.Slow || n.Fsync >= plan.SlowFsync) }
+	isSlow := func(n Node) bool { return n.Votes() && n.isSlow() }
 	who := s.who(isSlow)
 	waits := s.isDeciding("restart_voter_slow")
 	isMinority := s.Has(CodeVoterImpaired) || slowMinority(s) != nil

@@ -83,7 +83,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	f.judge()
 	if s.State != NoQuorum {
 		s.Fatal = cluster.FatalEntry{}
-		s.SlowRequests = slowRequests(name, reports) // without quorum every request is slow, and no client is the cause
+		s.SlowRequests = s.slowRequests(name, reports) // without quorum every request is slow, and no client is the cause
 	}
 	if s.BackupOnly {
 		s.judgeSource(checked, reports)

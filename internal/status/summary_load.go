@@ -8,11 +8,17 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/top"
 )
 
 // slowRequests names the members on which requests are slow, and their heaviest client; "" if there are none.
-func slowRequests(name string, reports []cluster.Report) string {
+// An impaired voter may slow down the others' requests, so then only its own clients can be the cause.
+func (s Status) slowRequests(name string, reports []cluster.Report) string {
+	impaired := slice.Map(slice.Where(s.Nodes, Node.isHampered), func(n Node) string { return n.Name })
+	if len(impaired) > 0 {
+		reports = slice.Where(reports, func(r cluster.Report) bool { return slices.Contains(impaired, r.Name) })
+	}
 	var members []string
 	var sum cluster.SlowRequests
 	var heaviest cluster.ClientBytes

@@ -2,10 +2,12 @@ package status
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
 )
 
 func TestSlowRequestsNameTheHeaviestClient(t *testing.T) {
@@ -28,6 +30,12 @@ func TestSlowRequestsNameTheHeaviestClient(t *testing.T) {
 	}
 	if slow.SlowRequests = ""; quiet.State != Healthy || !reflect.DeepEqual(slow, quiet) {
 		t.Errorf("slow requests changed more than the sentence:\n%+v\n%+v", quiet, slow)
+	}
+	for member, want := range map[cluster.MemberID]string{2: "requests are slow on b: ", 3: ""} {
+		reports[0].Care.Ails = []cluster.Ailment{{Member: member, Kind: plan.SlowVoter}}
+		if got := Summarize("x", 3, reports, members, now).SlowRequests; !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("member %d is slow: got %q, want only its own clients", member, got)
+		}
 	}
 	for i := range reports {
 		reports[i].Etcd.Healthy = false

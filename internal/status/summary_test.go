@@ -126,7 +126,7 @@ func TestSummarize(t *testing.T) {
 		"its error is that it has no leader": {3, changes(at("c", func(r *cluster.Report) { r.Etcd.Errors = []string{noLeader} })), "healthy (): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"one ails": {3, changes(at("a", func(r *cluster.Report) {
 			r.Care.Ails = []cluster.Ailment{{Member: 2, Kind: "slow", Why: "fsync takes 2 s"}}
-		})), "degraded (voter_impaired: the disk of b is much slower than those of the other voters: b is slow: fsync takes 2 s): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
+		})), "degraded (voter_impaired: etcd on b is much slower than on another voter: b is slow: fsync takes 2 s): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"one was starting, and is well": {3, changes(at("a", ails("starting"))), "healthy (): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"one was down, and is well":     {3, changes(at("a", ails("down"))), "healthy (): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"one is starting":               {3, changes(at("a", ails("starting")), at("b", leaderless)), "degraded (voters_unhealthy: etcd is down or unhealthy on b): a leader healthy, b voter no leader, c voter healthy; can lose 0, led by a"},

@@ -121,16 +121,16 @@ func (s Status) holdups() (all []string) {
 	return all
 }
 
-// slowMembers answer late. If the leader's agent has found the voter that is to blame, that is the better finding.
+// slowMembers answer late, or have very slow disks. If the leader's agent has found the voter that is to blame, that is the better finding.
 func (f facts) slowMembers() []sighting {
 	var g sighting
 	var fsync time.Duration
 	for _, n := range f.Nodes {
-		if n.Slow {
+		if n.isSlow() {
 			g.nodes, fsync = append(g.nodes, n.Name), max(fsync, n.Fsync)
 		}
 	}
-	if g.nodes == nil || f.some(func(n Node) bool { return n.Ailment == plan.SlowDisk }) {
+	if g.nodes == nil || f.some(func(n Node) bool { return n.Ailment == plan.SlowVoter }) {
 		return nil
 	}
 	if fsync > 0 {

@@ -44,6 +44,9 @@ func (s *server) serve(ctx context.Context, request any) (proto.Message, error) 
 	case *pb.AuthUserListRequest:
 		return &pb.AuthUserListResponse{Header: s.header()}, nil
 	case *pb.MoveLeaderRequest:
+		if to := s.peer(types.ID(q.TargetID)); to != nil {
+			s.w.transfers = append(s.w.transfers, transfer{s.m, to.m})
+		}
 		return &pb.MoveLeaderResponse{}, s.moveLeader(ctx, types.ID(q.TargetID))
 	}
 	return s.serveMembers(ctx, request)

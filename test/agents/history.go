@@ -18,6 +18,7 @@ import (
 // history is what the checkers know. It comes from the clients, the model etcd, the stored records,
 // the operator's commands and the status. None of it comes from inside an agent.
 type history struct {
+	transfers  []transfer
 	beginnings []*beginning
 	lives      []*life
 	takeovers  []takeover

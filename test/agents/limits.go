@@ -2,7 +2,7 @@ package agents
 
 import "fmt"
 
-// rule is what a run can break. README.md states the seven of the product.
+// rule is what a run can break. README.md states the eight of the product.
 type rule int
 
 const (
@@ -14,12 +14,13 @@ const (
 	writeOutOfReach
 	worseThanEtcd
 	noProgress
+	needlessElection
 	sceneBroken // a scene has gone differently than it says
 )
 
 func (r rule) String() string {
 	return [...]string{"the rig is broken", "rule 1, two clusters", "rule 2, a write is lost", "rule 3, a quorum is stopped", "rule 4, the cluster stays down", "rule 5, a write is out of reach",
-		"rule 6, an intact quorum does not serve", "rule 7, a wait does not end", "the scene fails"}[r]
+		"rule 6, an intact quorum does not serve", "rule 7, a wait does not end", "rule 8, leadership is not where writes are fastest", "the scene fails"}[r]
 }
 
 // failure is the first broken rule of a run.

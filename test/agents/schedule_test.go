@@ -18,6 +18,7 @@ var (
 	schedules = flag.Int("agents.schedules", 20, "how many random schedules to play")
 
 	alwaysLasting = flag.Bool("agents.lasting", false, "play the second phase in every schedule, not only in those with an even seed")
+	alwaysPaced   = flag.Bool("agents.paced", false, "play lasting slowness as the second phase of every schedule, not only of one in four")
 )
 
 // TestSchedules plays random schedules, and logs what they came to.
@@ -32,9 +33,12 @@ func TestSchedules(t *testing.T) {
 			var endured bool
 			w := playIn(t, randomSetup(seed), func(w *world) {
 				s.world = w
-				if s.play(seed); seed%2 == 0 || *alwaysLasting {
+				if s.play(seed); seed%2 == 0 && !*alwaysPaced || *alwaysLasting {
 					w.finish()
 					endured = s.endure(seed)
+				} else if seed%4 == 1 || *alwaysPaced {
+					w.finish()
+					endured = s.endurePace(seed)
 				}
 			})
 			if sum.add(w, endured); w.failure != nil {

@@ -17,6 +17,12 @@ type sickness struct {
 	dropsLarge bool    // in both directions; Raft entries and whole reports are large
 	loss       float64 // the share of round trips that need a retransmission
 	busy       float64 // the share of its etcd's responses that come late, also to its own agent
+	starved    bool    // its etcd waits for the CPU, up to longestStall
+	overloaded bool    // likewise, but only while it leads
+}
+
+func (m *machine) isStalled() bool {
+	return m.sick.starved || m.sick.overloaded && m.etcd.runs() && m.etcd.leader == m.etcd.id
 }
 
 // sicken replaces the machines' sickness. The zero one cures them.
@@ -66,6 +72,8 @@ func (p pinger) Ping(ctx context.Context) (err error) {
 			delay = tcpLimit
 		case !to.etcd.runs():
 			err = errRefused
+		case to.isStalled():
+			delay = from.w.noise.between(0, longestStall)
 		case from.w.noise.Float64() < to.sick.busy || to != from && from.w.noise.Float64() < from.sick.loss+to.sick.loss:
 			delay = retransmit
 		}

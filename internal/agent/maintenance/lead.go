@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/metrics"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -31,10 +32,13 @@ func (d outdone) after(now time.Time, term uint64, holds bool) outdone {
 }
 
 // NoteUnburdened notes that this node has just tried to transfer leadership to a better voter.
-func (mt *Maintenance) NoteUnburdened() {
+// isRelief says that the transfer was made for speed, and has completed.
+func (mt *Maintenance) NoteUnburdened(isRelief bool) {
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
-	mt.care.unburdened = time.Now()
+	if mt.care.unburdened = time.Now(); isRelief {
+		mt.care.relief = cluster.Relief{At: mt.care.unburdened}
+	}
 }
 
 // NoteElection notes that this node has just deposed the leader. The next attempt waits anew.

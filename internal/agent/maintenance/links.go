@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -27,6 +29,9 @@ const (
 	// lateBy is just under Linux's least retransmission timeout. It counts from the link's
 	// fastest probe, so distance alone makes none late.
 	lateBy = 190 * time.Millisecond
+	// A link's delay covers delayWindow rounds. It counts in delaySteps, so a prompt link reports none.
+	delayWindow = 16
+	delayStep   = 5 * time.Millisecond
 )
 
 // effort is what a round sends.
@@ -42,7 +47,7 @@ var thorough = effort{small: 4, large: true}
 // anywhere makes all of them thorough, because links are judged against each other.
 //
 // If a large probe tests both directions, only one end of a clean link sends it. That is the follower,
-// which has to act if the leader's packets are dropped, or else the member with the lower ID.
+// which has to act if the leader's packets are dropped, or else the member with the lower ID. A learner sends none.
 func effortFor(o plan.Observation, to cluster.MemberID, bothWays bool) effort {
 	voters, self, leader := cluster.Voters(plan.KnownMembers(o)), o.Disk.MemberID, o.Etcd.Value().Leader
 	for _, m := range voters {
@@ -60,7 +65,8 @@ func effortFor(o plan.Observation, to cluster.MemberID, bothWays bool) effort {
 			}
 		}
 	}
-	ourTurn := self != leader && (to == leader || self < to)
+	_, probesBack := cluster.ByID(voters, to)
+	ourTurn := !probesBack || self != leader && (to == leader || self < to)
 	return effort{small: 1, large: ourTurn || !bothWays && to != self}
 }
 
@@ -97,18 +103,20 @@ func (ls *links) all() []cluster.Link {
 	return slices.SortedFunc(maps.Values(ls.to), func(a, b cluster.Link) int { return cmp.Compare(a.Member, b.Member) })
 }
 
-// peerURLOf returns "" unless the member's link is to be probed: both it and this node's
-// running etcd are voters, and they are not the only one.
+// peerURLOf returns "" unless the member's link is to be probed: it votes or has started, and this
+// node's running etcd is one of several voters.
 func peerURLOf(o plan.Observation, id cluster.MemberID) string {
 	voters := cluster.Voters(plan.KnownMembers(o))
 	_, votes := cluster.ByID(voters, o.Disk.MemberID)
-	if m, _ := cluster.ByID(voters, id); votes && o.Process.Running && len(voters) > 1 && len(m.PeerURLs) > 0 {
+	m, _ := cluster.ByID(plan.KnownMembers(o), id)
+	probes, isProbed := votes && o.Process.Running && len(voters) > 1, !m.Learner || m.Started()
+	if probes && isProbed && len(m.PeerURLs) > 0 {
 		return m.PeerURLs[0]
 	}
 	return ""
 }
 
-// watchLinks keeps one prober for each voter until ctx ends.
+// watchLinks keeps one prober for each member until ctx ends.
 func (mt *Maintenance) watchLinks(ctx context.Context) {
 	if mt.Secure.Peer == "https" && mt.Etcd.Peer.Cert == "" { // --backup-only needs no peer certificate
 		return
@@ -163,7 +171,7 @@ func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url s
 			mt.Wake()
 		}
 		if time.Since(began) < linkEvery {
-			clock.Pause(ctx, linkEvery)
+			clock.Pause(ctx, log.pause())
 		}
 	}
 }
@@ -171,6 +179,7 @@ func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url s
 // linkLog is the recent probes of one link.
 type linkLog struct {
 	took      []time.Duration // oldest first
+	firsts    []time.Duration // of each round; the later ones find the process running
 	rounds    int
 	failed    int
 	worked    int // rounds since the start, or since the link was down
@@ -193,7 +202,9 @@ func (l *linkLog) round(ctx context.Context, e effort, small, large Pinger) {
 		cancel()
 		switch {
 		case err == nil:
-			l.add(time.Since(began))
+			if l.add(time.Since(began)); i == 0 {
+				l.firsts = append(l.firsts[max(len(l.firsts)+1-delayWindow, 0):], time.Since(began))
+			}
 		case blamesSetup(err):
 			*l = linkLog{}
 			return
@@ -212,10 +223,19 @@ func (l *linkLog) round(ctx context.Context, e effort, small, large Pinger) {
 	l.failed, l.largeOnly, l.worked = 0, false, l.worked+1
 }
 
+// pause is the time until the next round. It varies while the link works: a CPU quota lets a process
+// run at fixed intervals, and rounds in step with those would never wait.
+func (l *linkLog) pause() time.Duration {
+	if l.failed > 0 {
+		return linkEvery
+	}
+	return linkEvery/2 + rand.N(linkEvery)
+}
+
 // forgetLateness keeps only the fastest probe.
 func (l *linkLog) forgetLateness() {
 	if len(l.took) > 0 {
-		l.took = []time.Duration{slices.Min(l.took)}
+		l.took, l.firsts = []time.Duration{slices.Min(l.took)}, nil
 	}
 }
 
@@ -250,11 +270,15 @@ func (l *linkLog) link() cluster.Link {
 	if len(l.took) == 0 {
 		return out
 	}
-	late := slices.Min(l.took) + lateBy
+	fastest := slices.Min(l.took)
 	for _, took := range l.took {
-		if took >= late {
+		if took >= fastest+lateBy {
 			out.Late++
 		}
+	}
+	delays := slice.Map(l.firsts, func(took time.Duration) time.Duration { return max(took-fastest, 0).Truncate(delayStep) })
+	if out.Delay = cluster.Summarize(delays, 4); len(delays) < delayWindow {
+		out.Delay.Low = 0 // a few slow rounds make no member slow
 	}
 	return out
 }

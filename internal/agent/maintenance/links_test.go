@@ -36,7 +36,7 @@ func TestLinkLog(t *testing.T) {
 	for story, want := range map[string]cluster.Link{
 		"..":                        {Probes: 9, New: true},
 		"ff":                        {Probes: 9, New: true},
-		".f":                        {Probes: 9, Late: 4, New: true},
+		".f":                        {Probes: 9, Late: 4, New: true, Delay: cluster.Timing{Median: 295 * time.Millisecond, High: 295 * time.Millisecond}},
 		"..xxx":                     {Probes: 9, Failed: 3},
 		"..mmm":                     {Probes: 21, Failed: 3, LargeOnly: true},
 		".xx.":                      {Probes: 12, Late: 2, New: true},
@@ -54,6 +54,36 @@ func TestLinkLog(t *testing.T) {
 			}
 			if got := l.link(); got != want {
 				t.Errorf("%s: got %+v, want %+v", story, got, want)
+			}
+		})
+	}
+}
+
+// A process that runs for a twentieth of each period is found late, whatever the period.
+func TestDelayOfAThrottledProcess(t *testing.T) {
+	for _, period := range []time.Duration{100, 200, 250, 400, 500, 1000} {
+		period *= time.Millisecond
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			throttled := pingFunc(func(ctx context.Context) error {
+				if phase := time.Since(began) % period; phase > period/20 {
+					return responds(period - phase)(ctx)
+				}
+				return nil
+			})
+			var l linkLog
+			var sum time.Duration
+			const rounds = 400
+			for i := range rounds {
+				l.round(t.Context(), effort{small: 4}, throttled, throttled)
+				if delay := l.link().Delay; i < delayWindow-1 && delay.Low > 0 {
+					t.Fatalf("%d rounds make it slow", i+1)
+				}
+				sum += l.link().Delay.Median
+				time.Sleep(l.pause())
+			}
+			if mean := sum / rounds; mean < period/4 {
+				t.Errorf("period %s: the delay is only %s", period, mean)
 			}
 		})
 	}

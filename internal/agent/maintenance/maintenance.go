@@ -76,6 +76,7 @@ type careState struct {
 	backlog    plan.Backlog
 	outdone    outdone
 	unburdened time.Time         // when a leader last lost leadership to a better voter
+	relief     cluster.Relief    // the newest that this node knows
 	misplaced  time.Time         // since when a voter in a better place could lead
 	placed     cluster.Placement // the newest that this node knows
 
@@ -99,7 +100,13 @@ func (mt *Maintenance) hearCare(now time.Time, reports []cluster.Report) {
 	if mt.care.placed.At.After(to) {
 		mt.care.placed = cluster.Placement{}
 	}
+	if mt.care.relief.At.After(to) {
+		mt.care.relief = cluster.Relief{}
+	}
 	for _, r := range reports {
+		if x := r.Care.Relief; !x.At.After(to) && x.At.After(mt.care.relief.At) {
+			mt.care.relief = x
+		}
 		if p := r.Care.Placed; !p.At.After(to) && p.At.After(mt.care.placed.At) {
 			mt.care.placed = p
 		}

@@ -18,10 +18,11 @@ func (mt *Maintenance) ObservePlacement(o plan.Observation) plan.Care {
 	defer mt.mu.Unlock()
 	mt.care.misplaced = clock.Onset(mt.care.misplaced, misplaced, o.Now)
 	mt.care.outdone = mt.care.outdone.after(o.Now, o.Etcd.Value().Term, outdone)
-	c := o.Care
-	c.Outdone = mt.care.outdone.since
-	c.Misplaced, c.Placed = mt.care.misplaced, mt.care.placed
-	return c
+	o.Care.Outdone, o.Care.Relief = mt.care.outdone.since, mt.care.relief
+	o.Care.Misplaced, o.Care.Placed = mt.care.misplaced, mt.care.placed
+	o.Care.Relief = plan.NextRelief(o)
+	mt.care.relief = o.Care.Relief
+	return o.Care
 }
 
 // unmatchedZones has the leader's agent say that --leader-zones names no place that has a machine.

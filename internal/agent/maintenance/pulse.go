@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -108,19 +107,18 @@ func (p *pulse) end(took time.Duration, ok bool) {
 }
 
 // now returns the summary and the last measurement. The summary is zero until there are enough.
-func (p *pulse) now() (f cluster.Fsyncs, last time.Duration) {
+func (p *pulse) now() (f cluster.Timing, last time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if under := time.Since(p.began); !p.began.IsZero() && under >= fsyncHung {
-		return cluster.Fsyncs{Low: under, Median: under, High: under}, under
+		return cluster.Timing{Low: under, Median: under, High: under}, under
 	}
 	var took []time.Duration
 	for _, b := range p.beats {
 		took, last = append(took, b.took), b.took
 	}
-	if n := len(took); n >= pulseLeast {
-		slices.Sort(took)
-		f = cluster.Fsyncs{Low: took[n/8], Median: took[n/2], High: took[n-1-n/8]}
+	if len(took) >= pulseLeast {
+		f = cluster.Summarize(took, 8)
 	}
 	return f, last
 }

@@ -10,9 +10,9 @@ import (
 
 func TestPulse(t *testing.T) {
 	const fast, slow = time.Millisecond, 1200 * time.Millisecond
-	all := func(d time.Duration) cluster.Fsyncs { return cluster.Fsyncs{Low: d, Median: d, High: d} }
+	all := func(d time.Duration) cluster.Timing { return cluster.Timing{Low: d, Median: d, High: d} }
 	// Each letter is an fsync: . is fast, s is slow, and h has not ended after fsyncHung.
-	for story, want := range map[string]cluster.Fsyncs{
+	for story, want := range map[string]cluster.Timing{
 		"..":               {},
 		"...":              all(fast),
 		"........s..":      all(fast),

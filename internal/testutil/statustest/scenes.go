@@ -150,7 +150,7 @@ var memberScenes = []Scene{
 		clone.Etcd, clone.Disk = cluster.EtcdState{}, cluster.Disk{CloneOf: c.N2.PeerURL}
 		c.Others = append(c.Others, clone)
 	}},
-	{"voter_impaired", "a slow disk", func(c *Cluster) { ails(c, 2, plan.SlowDisk, "an fsync takes 302ms, against 4ms on n1, 4ms on n3") }},
+	{"voter_impaired", "a slow disk", func(c *Cluster) { ails(c, 2, plan.SlowVoter, "an fsync takes 302ms, against 4ms on n1, 4ms on n3") }},
 	{"voter_impaired", "a blocked port", func(c *Cluster) {
 		c.N1.Care.Links = []cluster.Link{{Member: 2, Failed: cluster.LinkDownAfter}}
 		c.N2.Care.Links = []cluster.Link{{Member: 1, Probes: 9}}
