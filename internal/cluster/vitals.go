@@ -12,12 +12,9 @@ type Timing struct {
 	High   time.Duration `json:"high"`
 }
 
-// Summarize leaves one outlier in outlierIn out of Low, and as many out of High.
+// Summarize needs at least one time. It leaves one outlier in outlierIn out of Low, and as many out of High.
 func Summarize(took []time.Duration, outlierIn int) Timing {
 	n := len(took)
-	if n == 0 {
-		return Timing{}
-	}
 	took = slices.Sorted(slices.Values(took))
 	return Timing{Low: took[n/outlierIn], Median: took[n/2], High: took[n-1-n/outlierIn]}
 }

@@ -98,23 +98,23 @@ func (p panel) commitsFaster(v, leader vitals) bool {
 	return p.handicap(leader, v).kind == ailsBadLink || isFaster(p.commitTime(v), p.pace(leader).Low)
 }
 
-// slowPaces returns the fast times of the voters that are late, and clearly slower than another.
-func slowPaces(o Observation) (lows []time.Duration) {
+// slowPaces returns the usual times of the voters that are late, and clearly slower than another.
+func slowPaces(o Observation) (usual []time.Duration) {
 	p := measure(o)
 	for _, v := range p {
 		if o.isLate(v.Member) && p.isOutpaced(v) {
-			lows = append(lows, p.pace(v).Low)
+			usual = append(usual, p.pace(v).Median)
 		}
 	}
-	return lows
+	return usual
 }
 
 // isAsSlow reports that the learner is little faster than a late voter. It would be late too, but
 // that cannot be observed: a learner serves no linearizable reads.
 func (s standing) isAsSlow(o Observation) bool {
 	r, _ := o.reportOf(s.Member)
-	usual := measure(o).pace(vitals{s.Member, r.Care}).Median
-	return slices.ContainsFunc(slowPaces(o), func(low time.Duration) bool { return paceFactor*usual > low })
+	high := measure(o).pace(vitals{s.Member, r.Care}).High
+	return slices.ContainsFunc(slowPaces(o), func(usual time.Duration) bool { return paceFactor*high > usual })
 }
 
 // describePace names the larger part of the voter's pace, and gives its median beside those of the others.

@@ -43,6 +43,11 @@ func misplacedFor(d time.Duration) opt {
 	return func(o *Observation) { o.Care.Misplaced = o.Now.Add(-d) }
 }
 
+// undone has a transfer to a faster voter follow the last placement.
+func undone(after time.Duration) opt {
+	return func(o *Observation) { o.Care.Relief.At = o.Care.Placed.At.Add(after) }
+}
+
 func triedPlacing(ago time.Duration, inARow int) opt {
 	return func(o *Observation) { o.Care.Placed = cluster.Placement{At: o.Now.Add(-ago), InARow: inARow} }
 }
@@ -93,14 +98,17 @@ func placementRows() map[string]row {
 		"the listed one is behind":  {farLeader(leaderZones("2c"), applied("b", 5000)), stays},
 		"another list at the voter": {farLeader(leaderZones("2c"), c(func(r *cluster.Report) { r.Care.LeaderZones = nil })), "keep: leadership stays outside the preferred zones: the voter that should lead has a different --leader-zones (c)"},
 
-		"44 s after an attempt":      {farLeader(triedPlacing(44*time.Second, 1)), stays},
-		"45 s after the second":      {farLeader(triedPlacing(45*time.Second, 2)), toB},
-		"89 s after the third":       {farLeader(triedPlacing(89*time.Second, 3)), stays},
-		"11 minutes after very many": {farLeader(triedPlacing(11*time.Minute, 99)), stays},
-		"12 minutes after very many": {farLeader(triedPlacing(12*time.Minute, 99)), toB},
-		"a slow disk sent it here":   {farLeader(unburdened(4 * time.Minute)), stays},
-		"that was long ago":          {farLeader(unburdened(5 * time.Minute)), toB},
-		"one disk there is slow":     {farLeader(slow("b")), toC},
+		"44 s after an attempt":          {farLeader(triedPlacing(44*time.Second, 1)), stays},
+		"45 s after the second":          {farLeader(triedPlacing(45*time.Second, 2)), toB},
+		"89 s after the third":           {farLeader(triedPlacing(89*time.Second, 3)), stays},
+		"11 minutes after very many":     {farLeader(triedPlacing(11*time.Minute, 99)), stays},
+		"12 minutes after very many":     {farLeader(triedPlacing(12*time.Minute, 99)), toB},
+		"a slow disk sent it here":       {farLeader(unburdened(4 * time.Minute)), stays},
+		"a placement was undone at once": {farLeader(triedPlacing(time.Hour, 1), undone(burdened-1)), stays},
+		"a day ago":                      {farLeader(triedPlacing(setbackCounts, 1), undone(time.Second)), toB},
+		"it held for a while":            {farLeader(triedPlacing(time.Hour, 1), undone(burdened)), toB},
+		"that was long ago":              {farLeader(unburdened(5 * time.Minute)), toB},
+		"one disk there is slow":         {farLeader(slow("b")), toC},
 
 		"paused":                    {farLeader(paused), "keep: maintenance is paused (ann: upgrade)"},
 		"a voter is to restart":     {farLeader(isStale("c")), stays},

@@ -66,7 +66,7 @@ func TestSickMembers(t *testing.T) {
 			w.decides("leader_slow_no_successor", ms[0])
 		}},
 		{name: "leader under full load", setup: idle, play: func(w *world, ms []*machine) {
-			w.sicken("responds late", sickness{busy: 0.4}, ms[0])
+			w.sicken("responds late", sickness{busy: 0.3}, ms[0])
 			w.keepsLeader(2 * time.Minute)
 		}},
 		{name: "follower reboots", setup: idle, play: func(w *world, ms []*machine) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -99,6 +100,39 @@ func TestLeaderDiskSlowerThanOthers(t *testing.T) {
 	t.Logf("leadership left after %s", took.Round(100*time.Millisecond))
 	f.end()
 	b.statusSays(`a is slow: an fsync takes 3\d\dms, against \w+ on [bc], \w+ on [bc]`)
+	if !a.hasDecided("leader_slow") {
+		t.Error("leadership moved for another reason")
+	}
+}
+
+// TestLeaderShortOfCPU: the leader's etcd runs for 20 ms in every 400. Its disk is fine.
+func TestLeaderShortOfCPU(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a, b, c := r.trio()
+	startAll(a, b, c)
+	r.voters(time.Minute, "a", "b", "c")
+	r.leads(a)
+	ctx, cancel := context.WithCancel(t.Context())
+	var throttle sync.WaitGroup
+	defer throttle.Wait()
+	defer cancel()
+	pid := a.etcdPID()
+	throttle.Go(func() {
+		for ctx.Err() == nil && syscall.Kill(pid, syscall.SIGSTOP) == nil {
+			time.Sleep(380 * time.Millisecond)
+			_ = syscall.Kill(pid, syscall.SIGCONT) // the next stop fails too
+			time.Sleep(20 * time.Millisecond)
+		}
+	})
+	r.eventually(2*time.Minute, "leadership leaves the starved member", func() error {
+		if r.leader("a", "b", "c") == a {
+			return errors.New("it has not")
+		}
+		return nil
+	})
+	r.put(r.client("b", "c"), "k", "v")
+	b.statusSays(`a is slow: its etcd may be short of CPU`)
 	if !a.hasDecided("leader_slow") {
 		t.Error("leadership moved for another reason")
 	}

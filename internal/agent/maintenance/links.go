@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
-	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -29,9 +28,6 @@ const (
 	// lateBy is just under Linux's least retransmission timeout. It counts from the link's
 	// fastest probe, so distance alone makes none late.
 	lateBy = 190 * time.Millisecond
-	// A link's delay covers delayWindow rounds. It counts in delaySteps, so a prompt link reports none.
-	delayWindow = 16
-	delayStep   = 5 * time.Millisecond
 )
 
 // effort is what a round sends.
@@ -179,7 +175,7 @@ func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url s
 // linkLog is the recent probes of one link.
 type linkLog struct {
 	took      []time.Duration // oldest first
-	firsts    []time.Duration // of each round; the later ones find the process running
+	delay     delayLog
 	rounds    int
 	failed    int
 	worked    int // rounds since the start, or since the link was down
@@ -202,8 +198,8 @@ func (l *linkLog) round(ctx context.Context, e effort, small, large Pinger) {
 		cancel()
 		switch {
 		case err == nil:
-			if l.add(time.Since(began)); i == 0 {
-				l.firsts = append(l.firsts[max(len(l.firsts)+1-delayWindow, 0):], time.Since(began))
+			if l.add(time.Since(began)); i == 0 { // the later ones find the process running
+				l.delay.add(time.Since(began) - slices.Min(l.took))
 			}
 		case blamesSetup(err):
 			*l = linkLog{}
@@ -235,7 +231,7 @@ func (l *linkLog) pause() time.Duration {
 // forgetLateness keeps only the fastest probe.
 func (l *linkLog) forgetLateness() {
 	if len(l.took) > 0 {
-		l.took, l.firsts = []time.Duration{slices.Min(l.took)}, nil
+		l.took, l.delay = []time.Duration{slices.Min(l.took)}, delayLog{}
 	}
 }
 
@@ -265,20 +261,16 @@ func (l *linkLog) add(took time.Duration) {
 }
 
 func (l *linkLog) link() cluster.Link {
-	out := cluster.Link{Probes: len(l.took), Failed: l.failed, LargeOnly: l.largeOnly}
+	out := cluster.Link{Probes: len(l.took), Delay: l.delay.summary, Failed: l.failed, LargeOnly: l.largeOnly}
 	out.New = l.failed == 0 && 0 < l.worked && l.worked <= cluster.LinkDownAfter
 	if len(l.took) == 0 {
 		return out
 	}
-	fastest := slices.Min(l.took)
+	late := slices.Min(l.took) + lateBy
 	for _, took := range l.took {
-		if took >= fastest+lateBy {
+		if took >= late {
 			out.Late++
 		}
-	}
-	delays := slice.Map(l.firsts, func(took time.Duration) time.Duration { return max(took-fastest, 0).Truncate(delayStep) })
-	if out.Delay = cluster.Summarize(delays, 4); len(delays) < delayWindow {
-		out.Delay.Low = 0 // a few slow rounds make no member slow
 	}
 	return out
 }
