@@ -60,11 +60,11 @@ func betterVoters(o Observation, h house) []standing {
 }
 
 // fasterLeader returns the fittest of the better voters, once there has been one for outdoneFor.
-func fasterLeader(o Observation, h house) (to standing, worse handicap, found bool) {
+func fasterLeader(o Observation) (to standing, worse handicap, found bool) {
 	if sinceOrZero(o.Now, o.Care.Outdone) < outdoneFor {
 		return to, worse, false
 	}
-	p := measure(o)
+	p, h := measure(o), survey(o)
 	to, found = fittest(o, h, betterVoters(o, h))
 	return to, p.handicap(p.of(o.Etcd.Value().MemberID), p.of(to.ID)), found
 }
@@ -84,19 +84,16 @@ func (worse handicap) isFutile(o Observation) bool {
 
 // NextRelief returns Care.Relief after this observation.
 func NextRelief(o Observation) cluster.Relief {
-	if o.Care.Outdone.IsZero() {
-		return o.Care.Relief
-	}
-	if _, worse, found := fasterLeader(o, survey(o)); found && worse.isFutile(o) {
+	if _, worse, found := fasterLeader(o); found && worse.isFutile(o) {
 		return cluster.Relief{At: o.Now, Futile: true}
 	}
 	return o.Care.Relief
 }
 
 // unburden is the leader's part of the rule. Everybody stays a member.
-func unburden(o Observation, h house) (Decision, bool) {
-	isEarly := !o.Care.Outdone.IsZero() && o.Now.Sub(o.Care.Outdone) < outdoneFor
-	switch to, worse, found := fasterLeader(o, h); {
+func unburden(o Observation, _ house) (Decision, bool) {
+	isEarly := o.Now.Sub(o.Care.Outdone) < outdoneFor
+	switch to, worse, found := fasterLeader(o); {
 	case isEarly || within(o.Now.Sub(o.Care.Unburdened), burdened):
 		return Decision{}, false
 	case found && worse.isFutile(o):

@@ -58,6 +58,7 @@ func paceRows() map[string]row {
 		"short of CPU":                     {compared(delayed("a", 100, "b", "c")), moves},
 		"only one finds it late":           {compared(delayed("a", 100, "b")), stays},
 		"only one measures it":             {compared(delayed("a", 100, "b"), finds("c", "a", cluster.Link{})), stays},
+		"one of four does not":             {comparedFive(delayed("a", 100, "b", "c", "d"), finds("e", "a", cluster.Link{})), moves},
 		"and a follower's disk is slow":    {compared(delayed("a", 100, "b", "c"), disks(100, "c")), named},
 		"and the disks are not measured":   {compared(delayed("a", 100, "b", "c"), disks(0, "a")), stays},
 		"a follower is short of CPU":       {compared(delayed("c", 100, "a", "b")), named},

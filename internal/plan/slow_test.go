@@ -95,6 +95,8 @@ func ailmentRows() map[string]row {
 		"all is well":          {house3(), ""},
 		"a follower says none": {ring("b", slow("a")), ""},
 		"all disks are slow":   {house3(slow("a"), slow("b"), slow("c")), ""},
+		"our own is paused":    {house3(cares("a", func(c *cluster.Care) { c.Paused = true })), "a paused"},
+		"slower, and cut off":  {house3(unwell("c", nothing), measured, fsyncs("c", 300, 300)), "c cut off"},
 		"its etcd is down":     {house3(unwell("c", func(r *cluster.Report) { r.Etcd = cluster.EtcdState{} })), "c down"},
 		"it runs no more":      {house3(unwell("c", func(r *cluster.Report) { r.Etcd.Running = false })), "c down"},
 		"its etcd runs":        {house3(unwell("c", nothing)), "c cut off"},
