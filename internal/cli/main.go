@@ -52,7 +52,7 @@ type cli struct {
 	Roll    rollCmd    `cmd:"" group:"Operate" brief:"Restart the members, one at a time" help:"Restart every member's etcd, one at a time, without failing requests."`
 	Upgrade upgradeCmd `cmd:"" group:"Operate" brief:"Upgrade or downgrade etcd" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`
 	Leave   leaveCmd   `cmd:"" group:"Operate" brief:"Remove a node permanently" help:"Permanently remove a node from the cluster."`
-	Pause   pauseCmd   `cmd:"" group:"Operate" brief:"Pause repairs and maintenance" help:"Temporarily pause member replacement, scheduled snapshots, rolling restarts, recovery and space reclamation."`
+	Pause   pauseCmd   `cmd:"" group:"Operate" brief:"Pause repairs and maintenance" help:"Temporarily pause member replacement, scheduled snapshots, rolling restarts, leadership transfers, recovery and space reclamation."`
 	Resume  resumeCmd  `cmd:"" group:"Operate" brief:"End a pause" help:"End a pause."`
 
 	Backup      backupCmd      `cmd:"" group:"Back up and recover" brief:"Set up, create, list, verify, prune and export backups" help:"Set up, create, list, verify, prune, import and export backups."`

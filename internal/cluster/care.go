@@ -53,11 +53,13 @@ type LedgerAccess struct {
 	TestedAgo time.Duration `json:"tested_ago,omitempty"` // since a test write passed; 0 while it fails
 }
 
-// Relief is a completed transfer of leadership to a faster voter. If it has turned out to be
-// futile, At is when a leader was last found slow in spite of it.
+// Relief is a completed transfer of leadership to a faster voter.
 type Relief struct {
-	At     time.Time `json:"at"`
-	Futile bool      `json:"futile,omitempty"`
+	At    time.Time `json:"at"` // if it was futile: when a leader was last found slow in spite of it
+	From  MemberID  `json:"from,omitempty"`
+	Again bool      `json:"again,omitempty"` // the transfer before it was from the same member
+	// Futile says that leadership keeps returning to From, or without From that whoever leads is slow.
+	Futile bool `json:"futile,omitempty"`
 }
 
 // Placement is an attempt to transfer leadership to a preferred zone or region.

@@ -18,8 +18,8 @@ const (
 	outdoneFor = 5 * time.Second
 	// electAfter is that time for the follower with the longest log. Each next one waits as long again.
 	electAfter = 2 * time.Second
-	// burdened is the least time between two transfers. If a leader is outdone again within that
-	// time, the transfer was futile: the slowness follows the leader's load, or leadership came back.
+	// burdened is the least time between two transfers. A leader that is outdone within that time
+	// shows that the transfer may not have helped.
 	burdened = time.Minute
 	// futileFor is how long no leader must have been slow, before a futile transfer is forgotten.
 	futileFor = time.Hour
@@ -69,25 +69,38 @@ func fasterLeader(o Observation) (to standing, worse handicap, found bool) {
 	return to, p.handicap(p.of(o.Etcd.Value().MemberID), p.of(to.ID)), found
 }
 
-// isFutile reports that a transfer has been tried against this handicap, and did not help. A cut
-// link does not follow the leader's load.
+// isFutile reports that a transfer has been tried against this handicap, and did not help. Leadership
+// may return once, as by a crash or an operator's command. A cut link does not follow the leader's load.
 func (worse handicap) isFutile(o Observation) bool {
-	switch last := o.Care.Relief; {
+	last, p := o.Care.Relief, measure(o)
+	hasReturned := last.From == o.Etcd.Value().MemberID
+	isSoon := o.Care.Outdone.After(last.At) && o.Care.Outdone.Sub(last.At) < burdened
+	switch {
 	case worse.isCut:
 		return false
 	case last.Futile:
-		return within(o.Now.Sub(last.At), futileFor)
-	default:
-		return o.Care.Outdone.After(last.At) && o.Care.Outdone.Sub(last.At) < burdened
+		return within(o.Now.Sub(last.At), futileFor) && (hasReturned || last.From == 0)
+	case hasReturned:
+		return isSoon && last.Again
 	}
+	return isSoon && p.worst(p.of(last.From)).kind == ""
 }
 
 // NextRelief returns Care.Relief after this observation.
 func NextRelief(o Observation) cluster.Relief {
-	if _, worse, found := fasterLeader(o); found && worse.isFutile(o) {
-		return cluster.Relief{At: o.Now, Futile: true}
+	last := o.Care.Relief
+	if _, worse, found := fasterLeader(o); !found || !worse.isFutile(o) {
+		return last
 	}
-	return o.Care.Relief
+	if last.From != o.Etcd.Value().MemberID {
+		last.From = 0
+	}
+	return cluster.Relief{At: o.Now, From: last.From, Futile: true}
+}
+
+// NewRelief is the record of a transfer that this member has just completed.
+func NewRelief(last cluster.Relief, from cluster.MemberID, now time.Time) cluster.Relief {
+	return cluster.Relief{At: now, From: from, Again: last.From == from && within(now.Sub(last.At), futileFor)}
 }
 
 // unburden is the leader's part of the rule. Everybody stays a member.

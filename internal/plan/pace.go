@@ -35,16 +35,17 @@ func (v vitals) fsyncs() cluster.Timing {
 	}
 }
 
-// delay is how late the member's etcd responds to all other voters. One observer is not enough,
-// because the cause could be at its end.
+// delay is how late the member's etcd responds to all other voters. One observer is enough only if
+// its own etcd responds to it at once: otherwise the cause could be at its end.
 func (p panel) delay(v vitals) (least cluster.Timing) {
 	var seen []cluster.Timing
+	var own cluster.Timing
 	for _, by := range p {
 		if l := by.care.LinkTo(v.ID); by.ID != v.ID && l.Probes > 0 {
-			seen = append(seen, l.Delay)
+			seen, own = append(seen, l.Delay), by.care.LinkTo(by.ID).Delay
 		}
 	}
-	if len(seen) < 2 {
+	if len(seen) == 0 || len(seen) == 1 && own.Median > 0 {
 		return least
 	}
 	least = seen[0]

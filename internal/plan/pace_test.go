@@ -17,7 +17,7 @@ func TestPace(t *testing.T) {
 }
 
 func paceTables() []table {
-	return []table{{paceRows(), askCode}, {paceTextRows(), askDecide}, {reliefRows(), askRelief}, {slowSpareRows(), askCode}}
+	return []table{{paceRows(), askCode}, {paceTextRows(), askDecide}, {reliefRows(), askRelief}, {againRows(), askNewRelief}, {survivorRows(), askAilments}, {slowSpareRows(), askCode}}
 }
 
 // delayed has the observers find that the member responds that many milliseconds late.
@@ -33,6 +33,11 @@ func delayed(name string, ms time.Duration, observers ...string) opt {
 // relieved has a transfer end that long before the leader was outdone.
 func relieved(before time.Duration) opt {
 	return func(o *Observation) { o.Care.Relief = cluster.Relief{At: o.Care.Outdone.Add(-before)} }
+}
+
+// leftBy names the member that last gave up leadership.
+func leftBy(name string, again bool) opt {
+	return func(o *Observation) { o.Care.Relief.From, o.Care.Relief.Again = id(name), again }
 }
 
 func futile(ago time.Duration) opt {
@@ -57,13 +62,21 @@ func paceRows() map[string]row {
 		"the others would just keep it":    {compared(disks(9000, "a"), disks(999, "b", "c")), moves},
 		"short of CPU":                     {compared(delayed("a", 100, "b", "c")), moves},
 		"only one finds it late":           {compared(delayed("a", 100, "b")), stays},
-		"only one measures it":             {compared(delayed("a", 100, "b"), finds("c", "a", cluster.Link{})), stays},
+		"only one measures it":             {compared(delayed("a", 100, "b"), finds("c", "a", cluster.Link{})), moves},
+		"and that one is late itself":      {compared(delayed("a", 100, "b"), delayed("b", 100, "b"), finds("c", "a", cluster.Link{})), stays},
+		"another is late itself":           {compared(delayed("a", 100, "b", "c"), delayed("c", 100, "c")), moves},
 		"one of four does not":             {comparedFive(delayed("a", 100, "b", "c", "d"), finds("e", "a", cluster.Link{})), moves},
 		"and a follower's disk is slow":    {compared(delayed("a", 100, "b", "c"), disks(100, "c")), named},
 		"and the disks are not measured":   {compared(delayed("a", 100, "b", "c"), disks(0, "a")), stays},
 		"a follower is short of CPU":       {compared(delayed("c", 100, "a", "b")), named},
 		"slow again after a transfer":      {compared(disks(300, "a"), relieved(burdened-1)), givesUp},
 		"or much later":                    {compared(disks(300, "a"), relieved(burdened)), moves},
+		"and the last leader still is":     {comparedFive(disks(300, "a", "b"), relieved(time.Second), leftBy("b", false)), "leader_slow: TransferLeadership{c}"},
+		"leadership was moved back":        {compared(disks(300, "a"), relieved(time.Second), leftBy("a", false)), moves},
+		"it has come back twice":           {compared(disks(300, "a"), relieved(time.Second), leftBy("a", true)), givesUp},
+		"the second time much later":       {compared(disks(300, "a"), relieved(burdened), leftBy("a", true)), moves},
+		"it keeps coming back":             {compared(disks(300, "a"), futile(0), leftBy("a", false)), givesUp},
+		"to another member":                {compared(disks(300, "a"), futile(0), leftBy("b", false)), moves},
 		"the transfer has only just ended": {compared(disks(300, "a"), relieved(-time.Second)), moves},
 		"a transfer was futile":            {compared(disks(300, "a"), futile(futileFor-1)), givesUp},
 		"long ago":                         {compared(disks(300, "a"), futile(futileFor)), moves},
@@ -81,17 +94,39 @@ func paceTextRows() map[string]row {
 
 func askRelief(o Observation) string {
 	next := NextRelief(o)
-	return fmt.Sprint(o.Now.Sub(next.At), " ", next.Futile)
+	return fmt.Sprint(o.Now.Sub(next.At), " ", next.Futile, map[bool]string{true: ", names a member"}[next.From != 0])
 }
 
 func reliefRows() map[string]row {
 	slowLeader := fsyncs("a", 300, 300)
 	return map[string]row{
-		"the next leader is slow too": {compared(slowLeader, relieved(20*time.Second)), "0s true"},
+		"the next leader is slow too": {compared(slowLeader, relieved(20*time.Second), leftBy("b", false)), "0s true"},
+		"leadership keeps returning":  {compared(slowLeader, relieved(20*time.Second), leftBy("a", true)), "0s true, names a member"},
 		"it stays slow":               {compared(slowLeader, futile(time.Minute)), "0s true"},
 		"it is no longer slow":        {compared(futile(time.Minute)), "1m0s true"},
 		"it has only just been slow":  {compared(slowLeader, outdoneSince(time.Second), futile(time.Minute)), "1m0s true"},
 		"a later fault":               {compared(slowLeader, relieved(time.Hour)), "1h0m5s false"},
+	}
+}
+
+func askNewRelief(o Observation) string {
+	return fmt.Sprint(NewRelief(o.Care.Relief, id("a"), o.Now).Again)
+}
+
+func againRows() map[string]row {
+	return map[string]row{
+		"the same member": {compared(relieved(time.Minute), leftBy("a", false)), "true"},
+		"long after":      {compared(relieved(futileFor), leftBy("a", false)), "false"},
+		"another member":  {compared(relieved(time.Minute), leftBy("b", false)), "false"},
+	}
+}
+
+// survivorRows have a dead voter, whose old probes must not make a prompt survivor look bad.
+func survivorRows() map[string]row {
+	dead := and(linked(cutLink, "ac", "bc"), down("c", time.Hour))
+	return map[string]row{
+		"the other is short of CPU": {compared(dead, delayed("b", 200, "a")), "b slow; c unheard"},
+		"their probes are late":     {compared(linked(late(40), "ab"), dead), "c unheard"},
 	}
 }
 

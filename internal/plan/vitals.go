@@ -135,7 +135,7 @@ func fewerLinks(v, than vitals, thirds []vitals) string {
 func lossierLinks(v, than vitals, thirds []vitals) string {
 	var ours, theirs link
 	for _, third := range thirds {
-		if a, b := between(v, third), between(than, third); 3*b.probes >= a.probes {
+		if a, b := between(v, third), between(than, third); !b.down && 3*b.probes >= a.probes {
 			ours.probes, ours.late = ours.probes+a.probes, ours.late+a.late
 			theirs.probes, theirs.late = theirs.probes+b.probes, theirs.late+b.late
 		}

@@ -12,7 +12,10 @@ import (
 	"github.com/quorate/quorate/internal/top"
 )
 
-// slowRequests names the members on which requests are slow, and their heaviest client; "" if there are none.
+// heavyBytes is the least traffic in top.Window for which a client is named.
+const heavyBytes = 256 << 10
+
+// slowRequests names the members on which requests are slow, and their heaviest client if it is heavy; "" if there are none.
 // An impaired voter may slow down the others' requests, so then only its own clients can be the cause.
 func (s Status) slowRequests(name string, reports []cluster.Report) string {
 	impaired := slice.Map(slice.Where(s.Nodes, Node.isHampered), func(n Node) string { return n.Name })
@@ -35,10 +38,14 @@ func (s Status) slowRequests(name string, reports []cluster.Report) string {
 			}
 		}
 	}
-	if heaviest.Bytes == 0 {
+	if members == nil {
 		return ""
 	}
 	slices.Sort(members)
-	return fmt.Sprintf("requests are slow on %s: %d of %d took over %s in the last %s; the heaviest client there is %s, with %s of %s; see `quorate top`",
-		strings.Join(members, ", "), sum.Slow, sum.Requests, top.Slow, top.Window, heaviest.Client, humanize.IBytes(uint64(heaviest.Bytes)), humanize.IBytes(uint64(max(sum.Bytes, heaviest.Bytes))))
+	text := fmt.Sprintf("requests are slow on %s: %d of %d took over %s in the last %s; ", strings.Join(members, ", "), sum.Slow, sum.Requests, top.Slow, top.Window)
+	if heaviest.Bytes < heavyBytes {
+		return text + "no client there is heavy, so check the voters' disks and CPU with `quorate doctor`"
+	}
+	return text + fmt.Sprintf("the heaviest client there is %s, with %s of %s; see `quorate top`",
+		heaviest.Client, humanize.IBytes(uint64(heaviest.Bytes)), humanize.IBytes(uint64(max(sum.Bytes, heaviest.Bytes))))
 }

@@ -21,10 +21,10 @@ func TestSlowRequestsNameTheHeaviestClient(t *testing.T) {
 	}
 	quiet := Summarize("x", 3, reports, members, now)
 	for i, r := range reports[:2] {
-		reports[i].SlowRequests = &cluster.SlowRequests{Slow: 10, Requests: 50, Bytes: 512, Heaviest: []cluster.ClientBytes{{Client: r.Name, Bytes: 300}, {Client: "10.0.0.7", Bytes: 200}}}
+		reports[i].SlowRequests = &cluster.SlowRequests{Slow: 10, Requests: 50, Bytes: 512 << 10, Heaviest: []cluster.ClientBytes{{Client: r.Name, Bytes: 300 << 10}, {Client: "10.0.0.7", Bytes: 200 << 10}}}
 	}
 	slow := Summarize("x", 3, reports, members, now)
-	const want = "requests are slow on b, c: 20 of 100 took over 100ms in the last 20s; the heaviest client there is 10.0.0.7, with 400 B of 1.0 KiB; see `quorate top`"
+	const want = "requests are slow on b, c: 20 of 100 took over 100ms in the last 20s; the heaviest client there is 10.0.0.7, with 400 KiB of 1.0 MiB; see `quorate top`"
 	if slow.SlowRequests != want {
 		t.Errorf("got %q", slow.SlowRequests)
 	}
@@ -36,6 +36,11 @@ func TestSlowRequestsNameTheHeaviestClient(t *testing.T) {
 		if got := Summarize("x", 3, reports, members, now).SlowRequests; !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("member %d is slow: got %q, want only its own clients", member, got)
 		}
+	}
+	reports[0].Care.Ails, reports[1].SlowRequests = nil, nil
+	reports[0].SlowRequests.Heaviest = []cluster.ClientBytes{{Client: "10.0.0.7", Bytes: 254}}
+	if got := Summarize("x", 3, reports, members, now).SlowRequests; !strings.Contains(got, "no client there is heavy") {
+		t.Errorf("beside a light client: %q", got)
 	}
 	for i := range reports {
 		reports[i].Etcd.Healthy = false

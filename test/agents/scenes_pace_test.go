@@ -28,6 +28,12 @@ func TestPace(t *testing.T) {
 			w.sicken("short of CPU", starved, ms[0])
 			w.slowDisks(300*time.Millisecond, ms[1])
 		}),
+		paced("an operator moves leadership back", 3, func(w *world, ms []*machine) {
+			w.slowDisks(300*time.Millisecond, ms[0])
+			w.await(45*time.Second, "leadership moves", func() bool { return w.leader() != ms[0] })
+			w.pass(10 * time.Second)
+			w.makeLeader(ms[0])
+		}),
 		paced("whoever leads is slow", 3, func(w *world, ms []*machine) {
 			w.sicken("slow while it leads", sickness{overloaded: true}, ms...)
 		}),

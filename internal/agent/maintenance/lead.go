@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/metrics"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -34,10 +33,11 @@ func (d outdone) after(now time.Time, term uint64, holds bool) outdone {
 // NoteUnburdened notes that this node has just tried to transfer leadership to a better voter.
 // isRelief says that the transfer was made for speed, and has completed.
 func (mt *Maintenance) NoteUnburdened(isRelief bool) {
+	self := mt.Latest().Observation.Disk.MemberID
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
 	if mt.care.unburdened = time.Now(); isRelief {
-		mt.care.relief = cluster.Relief{At: mt.care.unburdened}
+		mt.care.relief = plan.NewRelief(mt.care.relief, self, mt.care.unburdened)
 	}
 }
 
