@@ -124,7 +124,7 @@ func (p *logPrinter) Change(c keytable.Change) {
 		if p.deletes.Keys == 0 {
 			p.deletes = loggedChange{Revision: one.Revision, Type: one.Type, BackTo: one.BackTo, name: c.Key}
 		}
-		p.deletes.Keys, p.deletes.Size, p.deletes.name = p.deletes.Keys+1, p.deletes.Size+one.Size, commonPrefix(p.deletes.name, c.Key)
+		p.deletes.Keys, p.deletes.Size, p.deletes.name = p.deletes.Keys+1, p.deletes.Size+one.Size, keytable.CommonPrefix(p.deletes.name, c.Key)
 	}
 	if !c.Deleted || p.deletes.Keys <= largeDelete {
 		if p.Decode {
@@ -132,14 +132,6 @@ func (p *logPrinter) Change(c keytable.Change) {
 		}
 		p.pending = append(p.pending, one)
 	}
-}
-
-func commonPrefix(a, b string) string {
-	n := 0
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
-	}
-	return a[:n]
 }
 
 func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted int) func() error {

@@ -17,6 +17,15 @@ func Prefix(prefix string) Range {
 	return Range{From: prefix}
 }
 
+// CommonPrefix returns the longest prefix of both keys.
+func CommonPrefix(a, b string) string {
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return a[:n]
+}
+
 // Contains reports whether the key is in the range.
 func (r Range) Contains(key string) bool { return key >= r.From && (r.To == "" || key < r.To) }
 

@@ -224,6 +224,8 @@ const (
 	pageBytes = 4 << 20
 	firstPage = 8
 	mostPage  = 2000
+	// mostCounted is how many keys etcd counts in about the time of one request.
+	mostCounted = 10_000
 )
 
 // Read reads a range in pages. They need not be of one revision: each key has its own condition.
@@ -236,13 +238,18 @@ func ReadKeys(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
 	return pages(ctx, etcd, in, &pb.RangeRequest{KeysOnly: true})
 }
 
+// pages asks for one prefix at a time. For each page, etcd counts all keys up to the end of the
+// request, and its writes wait meanwhile. So a large prefix narrows to the one that a page's keys
+// share, and one that has been read widens by a byte.
 func pages(ctx context.Context, etcd Etcd, in keytable.Range, q *pb.RangeRequest) keyfile.Keys {
 	return func(yield func(*mvccpb.KeyValue, error) bool) {
-		q.Key, q.RangeEnd, q.Limit = []byte(in.From), []byte(in.To), firstPage
-		if in.To == "" {
-			q.RangeEnd = []byte{0}
-		}
-		for {
+		q.Key, q.Limit = []byte(in.From), firstPage
+		for prefix := ""; ; {
+			end := keytable.Prefix(prefix).To
+			if end == "" || !in.Contains(end) {
+				end = in.To
+			}
+			q.RangeEnd = []byte(cmp.Or(end, "\x00"))
 			page, err := retry(ctx, func(ctx context.Context) (*pb.RangeResponse, error) { return etcd.Range(ctx, q) })
 			if err != nil {
 				yield(nil, err)
@@ -255,10 +262,17 @@ func pages(ctx context.Context, etcd Etcd, in keytable.Range, q *pb.RangeRequest
 					return
 				}
 			}
-			if !page.More {
-				return
+			if len(page.Kvs) > 0 {
+				q.Limit = max(1, min(4*q.Limit, mostPage, int64(pageBytes/largest)))
 			}
-			q.Limit = max(1, min(4*q.Limit, mostPage, int64(pageBytes/largest)))
+			switch {
+			case !page.More && end == in.To:
+				return
+			case !page.More:
+				q.Key, prefix = []byte(end), prefix[:len(prefix)-1]
+			case page.Count > mostCounted:
+				prefix = keytable.CommonPrefix(string(page.Kvs[0].Key), string(page.Kvs[len(page.Kvs)-1].Key))
+			}
 		}
 	}
 }
