@@ -46,10 +46,14 @@ func useOneProcessor() (undo func()) {
 	return runtime.SetDefaultGOMAXPROCS
 }
 
+var ballast []byte
+
 // SaveMemory prepares a process that only reads a history. Nearly all of its heap is the key
-// table, which Go would otherwise allow to double.
+// table, which Go would otherwise allow to double. With a small table, Go would then collect
+// every few segments. The ballast counts as heap, but is never touched and so takes no memory.
 func SaveMemory() {
 	if os.Getenv("GOGC") == "" {
+		ballast = make([]byte, 64<<20)
 		debug.SetGCPercent(30)
 	}
 	dropProgramPages()
