@@ -33,12 +33,11 @@ func (f *finder) newIndex(keys *keytable.Table, roots []root) (*index, error) {
 			scopes[r.Namespace] = true
 		}
 	}
-	add := func(key string, value []byte) {
+	inReach := func(key string) (Name, bool) {
 		n, isObject := f.parse(key)
-		isInReach := scopes[""] || scopes[n.Namespace] || len(f.of[n]) > 0
-		if !isObject || !isInReach {
-			return
-		}
+		return n, isObject && (scopes[""] || scopes[n.Namespace] || len(f.of[n]) > 0)
+	}
+	add := func(n Name, value []byte) {
 		if _, known := f.Kinds[n.Path]; !known { // an owner may be of this kind
 			f.read(n, value)
 		}
@@ -56,11 +55,20 @@ func (f *finder) newIndex(keys *keytable.Table, roots []root) (*index, error) {
 		}
 	}
 	keys.OnChange = func(c keytable.Change) {
-		if !c.Deleted {
-			add(c.Key, c.Value)
+		if n, is := inReach(c.Key); is && !c.Deleted {
+			add(n, c.Value)
 		}
 	}
-	return x, keys.Scan(add)
+	for key := range keys.Sizes(keytable.Range{}) {
+		if n, is := inReach(key); is {
+			kv, err := x.get(key)
+			if err != nil {
+				return nil, err
+			}
+			add(n, kv.Value)
+		}
+	}
+	return x, nil
 }
 
 func link[K comparable](sets map[K]map[Name]bool, key K, n Name) {

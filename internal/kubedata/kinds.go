@@ -174,13 +174,16 @@ func (c Catalog) parse(key string) (Name, bool) {
 	if own, is := strings.CutPrefix(key, openShiftPrefix); is && c.Prefix == openShiftMainPrefix {
 		rest, ours = openShiftPath+own, !strings.HasPrefix(own, "oauth/") // a revoked login must not come back
 	}
+	if !ours {
+		return Name{}, false
+	}
 	parts := strings.Split(rest, "/")
 	hasLongPath := strings.Contains(parts[0], ".") || parts[0] == "services" || parts[0]+"/" == openShiftPath
 	if len(parts) > 2 && hasLongPath {
 		parts = slices.Replace(parts, 0, 2, parts[0]+"/"+parts[1])
 	}
 	switch {
-	case !ours || slices.Contains([]string{"events", "masterleases", "peerserverleases", "ranges", releases}, parts[0]):
+	case slices.Contains([]string{"events", "masterleases", "peerserverleases", "ranges", releases}, parts[0]):
 	case len(parts) == 2:
 		return Name{parts[0], "", parts[1]}, true
 	case len(parts) == 3:

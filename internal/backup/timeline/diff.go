@@ -59,7 +59,7 @@ type diff struct {
 	*Reader
 	Span
 	in      keytable.Range
-	before  *os.File // the keys at the first point
+	before  *os.File // the keys at the first point, or at least those that differ
 	changes *os.File // those that differ at the second; a deleted one has Version 0
 	matched bool     // the range has a key at one of the points
 	// backward says that the second point is read first, because it is the earlier one.
@@ -85,21 +85,22 @@ func (d *diff) read(ctx context.Context, from, to Target) error {
 	}
 	compared := false
 	err = d.withState(ctx, from, nil, func(ctx context.Context, f *replay.Follower) error {
-		d.From = f.Point()
-		if err := keyfile.Write(d.before, until(ctx, f.Keys(d.in))); err != nil {
-			return err
-		}
+		d.From, d.matched = f.Point(), f.Holds(d.in)
 		if f.Base().Key != end.Base.Key || f.Passed(stopOf(end)) {
-			return nil
+			return keyfile.Write(d.before, until(ctx, f.Keys(d.in)))
 		}
-		compared = true // one download serves both points
+		compared = true // one download serves both points, and only the keys that were written are read
+		first := f.Copy()
 		if err := d.reach(ctx, f, end); err != nil {
 			return to.explain(d.archive.Explain(ctx, end, err))
 		}
-		return d.compare(ctx, f)
+		if err := keyfile.Write(d.before, until(ctx, first.KeysUnlike(f.Table, d.in))); err != nil {
+			return err
+		}
+		return d.compare(ctx, f, first)
 	})
 	if err == nil && !compared {
-		err = d.withState(ctx, to, nil, d.compare)
+		err = d.withState(ctx, to, nil, func(ctx context.Context, f *replay.Follower) error { return d.compare(ctx, f, nil) })
 	}
 	return err
 }
@@ -117,11 +118,11 @@ func isAfter(c replay.Cut, p replay.Plan) bool {
 	return c.Name == "" && p.Cut != replay.Cut{}
 }
 
-func (d *diff) compare(ctx context.Context, f *replay.Follower) error {
-	d.To = f.Point()
+// compare leaves out the keys that f shares with first, if that is set.
+func (d *diff) compare(ctx context.Context, f *replay.Follower, first *keytable.Table) error {
+	d.To, d.matched = f.Point(), d.matched || f.Holds(d.in)
 	return keyfile.Write(d.changes, func(yield func(*mvccpb.KeyValue, error) bool) {
-		for p, err := range keyfile.Join(keyfile.Read(d.before), until(ctx, f.Keys(d.in))) {
-			d.matched = true
+		for p, err := range keyfile.Join(keyfile.Read(d.before), until(ctx, f.KeysUnlike(first, d.in))) {
 			if err == nil && p.Same() {
 				continue
 			}

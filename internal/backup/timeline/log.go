@@ -141,10 +141,7 @@ func (w *walk) release() error {
 
 // confirm shows all held revisions, or fails. The follower cannot be used after it.
 func (w *walk) confirm(ctx context.Context) error {
-	for range w.follower.Sizes(w.in) {
-		w.matched = true
-		break
-	}
+	w.matched = w.matched || w.follower.Holds(w.in)
 	if err := w.check(ctx, w.follower); err != nil {
 		return err
 	}

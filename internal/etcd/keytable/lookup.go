@@ -3,14 +3,12 @@ package keytable
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
@@ -28,10 +26,12 @@ func Lookup(db *os.File, wanted func(key []byte) bool, progress func(done int64)
 		if key := skim.KeyOf(data); len(key) == 0 || !wanted(key) {
 			return nil
 		}
-		kv := new(mvccpb.KeyValue)
-		if err := proto.Unmarshal(data, kv); err != nil {
-			return fmt.Errorf("%w: decoding a key: %w", ErrUnreadable, err)
+		r, value, err := decode(data)
+		if err != nil {
+			return err
 		}
+		kv := r.withoutValue()
+		kv.Value, kv.ModRevision = bytes.Clone(value), mvcc.BytesToRev(at).Main
 		if current[string(kv.Key)] = kv; mvcc.IsTombstone(at) {
 			delete(current, string(kv.Key))
 		}

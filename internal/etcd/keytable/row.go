@@ -7,8 +7,7 @@ type row struct {
 	key                               string
 	created, modified, version, lease int64
 	size                              int64 // of the value
-	// place is the value's offset in the spill file if spilled is set, and otherwise the
-	// sub-revision of its record in the snapshot.
+	// place is the value's offset in the spill file if spilled is set, and otherwise in the snapshot.
 	place   int64
 	spilled bool
 }

@@ -5,24 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"runtime/debug"
 
 	"go.etcd.io/bbolt"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // bbolt maps its file, and each page that is read stays in the process's resident memory. The
-// snapshot is therefore mapped anew after remapAfter bytes. A lookup counts as at least
-// lookupCost, because the kernel maps the neighbouring pages too.
-const (
-	remapAfter = 2 << 20
-	lookupCost = 16 << 10
-)
+// snapshot is therefore mapped anew after remapAfter bytes.
+const remapAfter = 2 << 20
 
 // ErrUnreadable marks a file that is not a valid etcd database.
 var ErrUnreadable = errors.New("not a valid etcd database")
@@ -31,6 +28,8 @@ var ErrUnreadable = errors.New("not a valid etcd database")
 type snapshot struct {
 	file *os.File
 	db   *bbolt.DB // nil: not mapped
+	at   uintptr   // where it is mapped
+	size int64     // of the mapped pages
 	read int       // since it was mapped
 
 	newest, newestPut []byte // the keys of those records; set by each
@@ -59,6 +58,7 @@ func (s *snapshot) view(read func(tx *bbolt.Tx, keys *bbolt.Bucket) error) (err 
 		if keys == nil || tx.Bucket(schema.Meta.Name()) == nil {
 			return fmt.Errorf("%w: it lacks etcd's buckets", ErrUnreadable)
 		}
+		s.at, s.size = s.db.Info().Data, tx.Size()
 		return read(tx, keys)
 	})
 }
@@ -93,20 +93,48 @@ func (s *snapshot) compacted() (revision int64, err error) {
 }
 
 // each decodes all records, oldest first. progress is told the bytes so far.
-func (s *snapshot) each(progress func(done int64) error, record func(r row, value []byte, deleted bool)) error {
+func (s *snapshot) each(progress func(done int64) error, record func(r row, value []byte, deleted bool) error) error {
 	return s.records(progress, func(at, data []byte) error {
-		var kv mvccpb.KeyValue
-		if err := proto.Unmarshal(data, &kv); err != nil {
-			return fmt.Errorf("%w: decoding a key: %w", ErrUnreadable, err)
+		r, value, err := decode(data)
+		if err != nil {
+			return err
 		}
-		revision, deleted := mvcc.BytesToRev(at), mvcc.IsTombstone(at)
-		record(row{key: string(kv.Key), created: kv.CreateRevision, modified: revision.Main, version: kv.Version,
-			lease: kv.Lease, size: int64(len(kv.Value)), place: revision.Sub}, kv.Value, deleted)
-		if s.newest = append(s.newest[:0], at...); !deleted && len(kv.Key) > 0 {
+		deleted := mvcc.IsTombstone(at)
+		if s.newest = append(s.newest[:0], at...); !deleted && r.key != "" {
 			s.newestPut = append(s.newestPut[:0], at...)
 		}
-		return nil
+		r.modified = mvcc.BytesToRev(at).Main
+		return record(r, value, deleted)
 	})
+}
+
+// decode reads an mvccpb.KeyValue. Unlike proto.Unmarshal, it does not copy the value.
+func decode(data []byte) (r row, value []byte, _ error) {
+	isWhole := skim.Fields(data, func(field protowire.Number, number uint64, text []byte) {
+		switch field {
+		case 1:
+			r.key = string(text)
+		case 2:
+			r.created = int64(number)
+		case 4:
+			r.version = int64(number)
+		case 5:
+			r.size, value = int64(len(text)), text
+		case 6:
+			r.lease = int64(number)
+		}
+	})
+	if !isWhole {
+		return r, nil, fmt.Errorf("%w: a key cannot be decoded", ErrUnreadable)
+	}
+	return r, value, nil
+}
+
+// offset returns where a part of a record is in the file. bbolt hands out its mapped pages, but it
+// may copy a bucket that is smaller than a page.
+func (s *snapshot) offset(part []byte) (offset int64, inFile bool) {
+	offset = int64(reflect.ValueOf(part).Pointer()) - int64(s.at)
+	return offset, offset >= 0 && offset+int64(len(part)) <= s.size
 }
 
 // records is each without the decoding. The bytes are valid only during the call of record.
@@ -133,19 +161,6 @@ func (s *snapshot) records(progress func(done int64) error, record func(at, data
 		}
 	}
 	return nil
-}
-
-func (s *snapshot) value(main, sub int64) ([]byte, error) {
-	var kv mvccpb.KeyValue
-	err := s.view(func(_ *bbolt.Tx, keys *bbolt.Bucket) error {
-		data := keys.Get(mvcc.RevToBytes(mvcc.Revision{Main: main, Sub: sub}, mvcc.NewRevBytes()))
-		if data == nil {
-			return fmt.Errorf("%w: revision %d is missing", ErrUnreadable, main)
-		}
-		s.read += max(len(data), lookupCost)
-		return proto.Unmarshal(data, &kv)
-	})
-	return kv.Value, err
 }
 
 // WriteRest creates a database with all of the snapshot but its keys: leases, users, alarms and

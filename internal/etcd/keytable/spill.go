@@ -14,6 +14,7 @@ type spill struct {
 	dir  string
 	file *os.File // nil until the first write
 	end  int64
+	kept int64             // the values of this revision and earlier ones stay
 	free map[int64][]int64 // offsets, by slot size
 }
 
@@ -23,36 +24,34 @@ func slot(size int64) int64 {
 	return (size + step - 1) / step * step
 }
 
-func (s *spill) write(value []byte) (offset int64, err error) {
+// write stores a row's value, and sets its place.
+func (s *spill) write(r *row, value []byte) (err error) {
+	if len(value) == 0 {
+		r.place = 0
+		return nil
+	}
 	if s.file == nil {
 		if s.file, err = scratch.File(s.dir); err != nil {
-			return 0, err
+			return err
 		}
 		s.free = map[int64][]int64{}
 	}
 	size := slot(int64(len(value)))
 	if free := s.free[size]; len(free) > 0 {
-		offset, s.free[size] = free[len(free)-1], free[:len(free)-1]
+		r.place, s.free[size] = free[len(free)-1], free[:len(free)-1]
 	} else {
-		offset, s.end = s.end, s.end+size
+		r.place, s.end = s.end, s.end+size
 	}
-	if _, err := s.file.WriteAt(value, offset); err != nil {
-		return 0, fmt.Errorf("writing a temporary file: %w", err)
+	if _, err := s.file.WriteAt(value, r.place); err != nil {
+		return fmt.Errorf("writing a temporary file: %w", err)
 	}
-	return offset, nil
-}
-
-func (s *spill) read(offset, size int64) ([]byte, error) {
-	value := make([]byte, size)
-	if _, err := s.file.ReadAt(value, offset); err != nil {
-		return nil, fmt.Errorf("reading a temporary file: %w", err)
-	}
-	return value, nil
+	r.spilled = true
+	return nil
 }
 
 // release frees the space of a row's value.
 func (s *spill) release(r row) {
-	if r.spilled {
+	if r.spilled && r.modified > s.kept {
 		s.free[slot(r.size)] = append(s.free[slot(r.size)], r.place)
 	}
 }

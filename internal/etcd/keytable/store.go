@@ -150,12 +150,7 @@ func (w *writing) Put(key, value []byte, id lease.LeaseID) int64 {
 	}
 	w.tell(c) // before the old value's space is reused
 	w.release(c.replaced)
-	if r.size > 0 {
-		var err error
-		r.place, err = w.t.spill.write(value)
-		r.spilled = err == nil
-		w.t.fail(err)
-	}
+	w.t.fail(w.t.spill.write(&r, value))
 	w.t.rows.ReplaceOrInsert(r.pack())
 	if id != lease.NoLease {
 		_ = w.leases.Attach(id, []lease.LeaseItem{{Key: r.key}})

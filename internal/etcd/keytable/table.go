@@ -9,11 +9,14 @@ package keytable
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"iter"
 	"os"
 
 	"github.com/google/btree"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/quorate/quorate/internal/etcd/keyfile"
 )
 
 // Change is one put or delete of one key.
@@ -66,7 +69,7 @@ func Load(db *os.File, dir string, stored func(Change), progress func(done int64
 	t.compacted, err = t.snapshot.compacted()
 	if err == nil {
 		t.revision = max(1, t.compacted)
-		err = t.snapshot.each(progress, func(r row, _ []byte, deleted bool) { t.load(r, deleted, stored) })
+		err = t.snapshot.each(progress, func(r row, value []byte, deleted bool) error { return t.load(r, value, deleted, stored) })
 	}
 	if err != nil {
 		return nil, errors.Join(err, t.Close())
@@ -74,19 +77,24 @@ func Load(db *os.File, dir string, stored func(Change), progress func(done int64
 	return t, nil
 }
 
-func (t *Table) load(r row, deleted bool, stored func(Change)) {
+func (t *Table) load(r row, value []byte, deleted bool, stored func(Change)) (err error) {
 	t.revision = max(t.revision, r.modified)
 	switch {
 	case r.key == "": // the record of a revision bump
-		return
+		return nil
 	case deleted:
 		t.rows.Delete(probe(r.key))
 	default:
+		var inFile bool
+		if r.place, inFile = t.snapshot.offset(value); !inFile {
+			err = t.spill.write(&r, value)
+		}
 		t.rows.ReplaceOrInsert(r.pack())
 	}
 	if stored != nil && r.modified > t.compacted {
 		stored(Change{Revision: r.modified, Key: r.key, Deleted: deleted, Size: int(r.size), Lease: r.lease})
 	}
+	return err
 }
 
 // Close releases the table's files.
@@ -102,9 +110,22 @@ func (t *Table) Err() error { return t.err }
 func (t *Table) fail(err error) { t.err = cmp.Or(t.err, err) }
 
 // Keys yields the keys in a range with their values, in order.
-func (t *Table) Keys(in Range) iter.Seq2[*mvccpb.KeyValue, error] {
+func (t *Table) Keys(in Range) keyfile.Keys { return t.KeysUnlike(nil, in) }
+
+// Copy returns the table as it is now, for reading until t is closed. It shares t's memory and files.
+func (t *Table) Copy() *Table {
+	t.spill.kept = t.revision
+	return &Table{rows: t.rows.Clone(), snapshot: t.snapshot, spill: t.spill, revision: t.revision}
+}
+
+// KeysUnlike is Keys without those that the other table has from the same write. One of the two is
+// a Copy of the other.
+func (t *Table) KeysUnlike(other *Table, in Range) keyfile.Keys {
 	return func(yield func(*mvccpb.KeyValue, error) bool) {
 		for r := range t.within(in) {
+			if other != nil && other.has(r) {
+				continue
+			}
 			if kv, err := t.keyValue(r); !yield(kv, err) || err != nil {
 				return
 			}
@@ -112,23 +133,29 @@ func (t *Table) Keys(in Range) iter.Seq2[*mvccpb.KeyValue, error] {
 	}
 }
 
-// Scan calls each for every key, in no order. It reads the snapshot from front to back, which is
-// faster than Keys. each must not use the table.
+func (t *Table) has(r row) bool {
+	p := r.pack()
+	own, _ := t.rows.Get(p)
+	return own == p
+}
+
+// Scan calls each for every key, in order.
 func (t *Table) Scan(each func(key string, value []byte)) error {
-	for r := range t.within(Range{}) {
-		if r.spilled || r.size == 0 {
-			kv, err := t.keyValue(r)
-			if err != nil {
-				return err
-			}
-			each(r.key, kv.Value)
+	for kv, err := range t.Keys(Range{}) {
+		if err != nil {
+			return err
 		}
+		each(string(kv.Key), kv.Value)
 	}
-	return t.snapshot.each(nil, func(r row, value []byte, _ bool) {
-		if current, _ := t.rows.Get(probe(r.key)); r.size > 0 && current == r.pack() {
-			each(r.key, value)
-		}
-	})
+	return nil
+}
+
+// Holds reports that a range has a key.
+func (t *Table) Holds(in Range) bool {
+	for range t.within(in) {
+		return true
+	}
+	return false
 }
 
 // Sizes yields the keys in a range with the sizes of their values, in order.
@@ -152,14 +179,17 @@ func (r row) withoutValue() *mvccpb.KeyValue {
 	return &mvccpb.KeyValue{Key: []byte(r.key), CreateRevision: r.created, ModRevision: r.modified, Version: r.version, Lease: r.lease}
 }
 
-func (t *Table) keyValue(r row) (kv *mvccpb.KeyValue, err error) {
-	kv = r.withoutValue()
-	switch {
-	case r.size == 0:
-	case r.spilled:
-		kv.Value, err = t.spill.read(r.place, r.size)
-	default:
-		kv.Value, err = t.snapshot.value(r.modified, r.place)
+func (t *Table) keyValue(r row) (*mvccpb.KeyValue, error) {
+	kv, file := r.withoutValue(), t.snapshot.file
+	if r.size == 0 {
+		return kv, nil
 	}
-	return kv, err
+	if r.spilled {
+		file = t.spill.file
+	}
+	kv.Value = make([]byte, r.size)
+	if _, err := file.ReadAt(kv.Value, r.place); err != nil {
+		return nil, fmt.Errorf("reading a temporary file: %w", err)
+	}
+	return kv, nil
 }

@@ -10,12 +10,16 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
+
+	"github.com/quorate/quorate/internal/etcd/keyfile"
 )
 
 // The table is compared with etcd's own store, on logs of real clusters, in package replay.
@@ -85,7 +89,7 @@ func TestLargeSnapshotAndDelete(t *testing.T) {
 }
 
 func TestOverwritesTakeNoMoreDisk(t *testing.T) {
-	table := loaded(t, 1)
+	table := loaded(t, 10) // more than a page, so that none is spilled
 	for i := range 1000 {
 		w := &writing{store: &store{t: table}}
 		w.Put([]byte{byte(i % 10)}, make([]byte, 900+i%100), 0)
@@ -107,6 +111,77 @@ func TestNotADatabase(t *testing.T) {
 	}
 	if !errors.Is(err, ErrUnreadable) {
 		t.Error(err)
+	}
+}
+
+// bbolt may copy a bucket that fits into a page, so its values have no place in the file.
+func TestSmallSnapshots(t *testing.T) {
+	for keys := range 4 {
+		read := 0
+		for kv, err := range loaded(t, keys).Keys(Range{}) {
+			if err != nil || !bytes.Equal(kv.Value, valueOf(read)) {
+				t.Fatalf("key %d of %d is %v: %v", read, keys, kv, err)
+			}
+			read++
+		}
+		if read != keys {
+			t.Errorf("read %d of %d keys", read, keys)
+		}
+	}
+}
+
+func TestDecodeEqualsUnmarshal(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		n, text := rapid.Int64(), rapid.SliceOf(rapid.Byte())
+		want := &mvccpb.KeyValue{Key: text.Draw(t, "key"), Value: text.Draw(t, "value"), CreateRevision: n.Draw(t, "created"), Version: n.Draw(t, "version"), Lease: n.Draw(t, "lease")}
+		data, _ := proto.Marshal(want)
+		r, value, err := decode(data)
+		got := r.withoutValue()
+		if got.Value = value; err != nil || !proto.Equal(got, want) || r.size != int64(len(value)) {
+			t.Fatalf("got %v: %v", got, err)
+		}
+	})
+}
+
+func TestReadingAValueOpensNoTransaction(t *testing.T) {
+	const keys = 2000
+	table := loaded(t, keys)
+	allocations := testing.AllocsPerRun(1, func() {
+		for range table.Keys(Range{}) {
+		}
+	})
+	if allocations > 5*keys {
+		t.Errorf("%.0f allocations for each key", allocations/keys)
+	}
+}
+
+func TestCopyKeepsItsValues(t *testing.T) {
+	table := loaded(t, 100)
+	write := func(key, value string) {
+		w := &writing{store: &store{t: table}}
+		if value == "" {
+			w.DeleteRange([]byte(key), nil)
+		} else {
+			w.Put([]byte(key), []byte(value), 0)
+		}
+		w.End()
+	}
+	write("changed", "1")
+	write("deleted", "2")
+	write("same", "3")
+	first := table.Copy()
+	write("changed", "4")
+	write("deleted", "")
+	write("changed", "5")
+	write("new", "6")
+	got := ""
+	for _, keys := range []keyfile.Keys{first.KeysUnlike(table, Range{}), table.KeysUnlike(first, Range{})} {
+		for kv := range keys {
+			got += fmt.Sprintf("%s=%s ", kv.GetKey(), kv.GetValue())
+		}
+	}
+	if want := "changed=1 deleted=2 changed=5 new=6 "; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
