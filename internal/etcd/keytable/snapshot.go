@@ -93,7 +93,7 @@ func (s *snapshot) compacted() (revision int64, err error) {
 }
 
 // each decodes all records, oldest first. progress is told the bytes so far.
-func (s *snapshot) each(progress func(done int64) error, record func(r row, value []byte, deleted bool) error) error {
+func (s *snapshot) each(progress func(done int64) error, record func(r row, value []byte, deleted bool)) error {
 	return s.records(progress, func(at, data []byte) error {
 		r, value, err := decode(data)
 		if err != nil {
@@ -104,7 +104,8 @@ func (s *snapshot) each(progress func(done int64) error, record func(r row, valu
 			s.newestPut = append(s.newestPut[:0], at...)
 		}
 		r.modified = mvcc.BytesToRev(at).Main
-		return record(r, value, deleted)
+		record(r, value, deleted)
+		return nil
 	})
 }
 

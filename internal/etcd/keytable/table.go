@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 
 	"github.com/google/btree"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -58,43 +57,6 @@ type Table struct {
 	revision  int64
 	compacted int64
 	err       error
-}
-
-// Load reads the keys of an etcd database file, which the table then owns. New values go to a
-// temporary file in dir. stored is called for each change that the database still holds since
-// its last compaction, without the value. An error of stored or of progress ends the load.
-func Load(db *os.File, dir string, stored func(Change), progress func(done int64) error) (*Table, error) {
-	t := &Table{rows: btree.NewG(64, packed.less), snapshot: &snapshot{file: db}, spill: &spill{dir: dir}}
-	var err error
-	t.compacted, err = t.snapshot.compacted()
-	if err == nil {
-		t.revision = max(1, t.compacted)
-		err = t.snapshot.each(progress, func(r row, value []byte, deleted bool) error { return t.load(r, value, deleted, stored) })
-	}
-	if err != nil {
-		return nil, errors.Join(err, t.Close())
-	}
-	return t, nil
-}
-
-func (t *Table) load(r row, value []byte, deleted bool, stored func(Change)) (err error) {
-	t.revision = max(t.revision, r.modified)
-	switch {
-	case r.key == "": // the record of a revision bump
-		return nil
-	case deleted:
-		t.rows.Delete(probe(r.key))
-	default:
-		var inFile bool
-		if r.place, inFile = t.snapshot.offset(value); !inFile {
-			err = t.spill.write(&r, value)
-		}
-		t.rows.ReplaceOrInsert(r.pack())
-	}
-	if stored != nil && r.modified > t.compacted {
-		stored(Change{Revision: r.modified, Key: r.key, Deleted: deleted, Size: int(r.size), Lease: r.lease})
-	}
-	return err
 }
 
 // Close releases the table's files.
