@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/btree"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/lease"
@@ -128,6 +130,30 @@ func TestSmallSnapshots(t *testing.T) {
 			t.Errorf("read %d of %d keys", read, keys)
 		}
 	}
+}
+
+func TestLastRecordOfAKeyCounts(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		l := &loader{Table: &Table{rows: btree.NewG(2, packed.less), snapshot: &snapshot{}, spill: &spill{}}}
+		want, got := map[string]int64{}, map[string]int64{}
+		for i := range int64(100) {
+			key, deleted := rapid.StringMatching("[ab]{1,2}").Draw(t, "key"), rapid.Bool().Draw(t, "deleted")
+			l.add(row{key: key, version: i}, nil, deleted)
+			if want[key] = i; deleted {
+				delete(want, key)
+			}
+			if rapid.IntRange(0, 40).Draw(t, "batch ends") == 40 {
+				l.insert()
+			}
+		}
+		l.insert()
+		for r := range l.within(Range{}) {
+			got[r.key] = r.version
+		}
+		if !maps.Equal(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	})
 }
 
 func TestDecodeEqualsUnmarshal(t *testing.T) {
