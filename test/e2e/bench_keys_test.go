@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,21 +25,26 @@ import (
 // BenchmarkManyKeys times a total loss and a survivor's recovery, beyond --founding-wait. The limit
 // for both is the time in which three plain etcds start together on the same database. It has
 // QUORATE_BENCH_KEYS (a million) keys with values of QUORATE_BENCH_VALUE (64) bytes.
+// A survivor restores during the wait, which hides that work unless QUORATE_BENCH_WAIT (30 s) is shorter.
 func BenchmarkManyKeys(b *testing.B) {
 	keys, size := setting(b, "QUORATE_BENCH_KEYS", 1_000_000), setting(b, "QUORATE_BENCH_VALUE", 64)
+	wait := time.Duration(setting(b, "QUORATE_BENCH_WAIT", int(foundingWait.Seconds()))) * time.Second
 	for b.Loop() {
 		p := newPlain(b, plainWay{stock: true, sessions: true})
 		p.close()
 		db := filepath.Join(b.TempDir(), "db")
 		must(b, os.Rename(datadir.ToBackendFileName(filepath.Join(p.dataDir(p.hosts[0]), "etcd")), db))
 		addKeys(b, db, keys, size)
-		limit := p.startTogetherOn(db)
+		// The first election has a random delay, and only the quickest start is a limit.
+		starts := []time.Duration{p.startTogetherOn(db), p.startTogetherOn(db), p.startTogetherOn(db)}
+		limit := slices.Min(starts)
+		b.Log("plain starts:", starts)
 		report := func(what string, took time.Duration, want string) {
-			beyond := (took - foundingWait).Seconds()
+			beyond := (took - wait).Seconds()
 			row(b, fmt.Sprintf("s beyond the wait, %d keys: %s", keys, what), "%.1f", beyond, limit.Seconds(), beyond/limit.Seconds(), want)
 		}
 
-		r := newRig(b, "--etcd-flags=--quota-backend-bytes=8589934592")
+		r := newRig(b, "--founding-wait="+wait.String(), "--etcd-flags=--quota-backend-bytes=8589934592")
 		must(b, r.patiently(b.Context(), append([]string{"backup", "import", db, "--skip-hash-check"}, r.storeFlags(nil)...)...))
 		startAll(r.trio())
 		r.voters(10*time.Minute, abc...)
@@ -94,6 +100,7 @@ func (p *plain) startTogetherOn(db string) time.Duration {
 			InitialCluster: strings.Join(initial, ","), InitialClusterToken: "plain"}))
 	}
 	syscall.Sync()
+	debug.FreeOSMemory() // or else this process does that beside the members
 	began := time.Now()
 	for _, h := range p.hosts {
 		p.start(h)
