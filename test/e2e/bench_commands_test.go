@@ -91,7 +91,9 @@ func (t *commandTimer) readStore() {
 	timed("data log all", "data", "log", "--from", halfHour)
 	timed("data log week", "data", "log", t.key(tenants))
 
-	export := func() { must(t.b, t.command(append([]string{"backup", "export", out}, t.r.storeFlags(nil)...)...)(nil)) }
+	export := func() {
+		must(t.b, t.command(append([]string{"backup", "export", out}, t.r.storeFlags(nil)...)...)(nil))
+	}
 	t.time("backup import", export, t.command("backup", "import", out, "--store", "file://"+out+"-store?create_dir=true"))
 	must(t.b, errors.Join(os.RemoveAll(out), os.RemoveAll(out+"-store")))
 }
