@@ -16,27 +16,25 @@ import (
 
 // BenchmarkBackupOnly compares plain etcd with and without an agent beside each of its three members.
 func BenchmarkBackupOnly(b *testing.B) {
-	withAndWithoutTLS(b, func(b *testing.B, secure bool, how string) {
-		var resident, private float64
-		start := func(b *testing.B, secure bool) *contender {
-			c := startWithAgents(b, secure)
-			stop := c.stop
-			c.stop = func() {
-				for _, pid := range c.agents {
-					resident, private = max(resident, residentMB(b, pid)), max(private, statusMB(b, pid, "RssAnon"))
-				}
-				stop()
+	var resident, private float64
+	start := func(b *testing.B) *contender {
+		c := startWithAgents(b)
+		stop := c.stop
+		c.stop = func() {
+			for _, pid := range c.agents {
+				resident, private = max(resident, residentMB(b, pid)), max(private, statusMB(b, pid, "RssAnon"))
 			}
-			return c
+			stop()
 		}
-		compare(b, "puts beside --backup-only "+how, start, secure, putLoad, ">= 0.95", "")
-		b.Logf("the largest agent at the end of a run: %.0f MB resident, %.0f MB without its executable; want less than 50", resident, private)
-	})
+		return c
+	}
+	compare(b, "puts beside --backup-only", start, putLoad, ">= 0.95", "")
+	b.Logf("the largest agent at the end of a run: %.0f MB resident, %.0f MB without its executable; want less than 50", resident, private)
 }
 
 // BenchmarkBackupOnlyCPU compares the CPU time of those agents with etcd's, at about 100 puts a second.
 func BenchmarkBackupOnlyCPU(b *testing.B) {
-	c := startWithAgents(b, false)
+	c := startWithAgents(b)
 	defer c.close()
 	var agents, etcds, ratios []float64
 	for range setting(b, "QUORATE_BENCH_PAIRS", pairs) {
@@ -61,11 +59,12 @@ func lightLoad(b *testing.B, c *contender) func(time.Time, func(time.Duration)) 
 }
 
 // startWithAgents starts plain etcd with an agent beside each member, and waits for the first restore test.
-func startWithAgents(b *testing.B, secure bool) *contender {
-	c, r := startTheirs(b, secure), newRig(b)
+func startWithAgents(b *testing.B) *contender {
+	c, r := startTheirs(b), newRig(b)
+	keys := r.makeKeys()
 	for i, dir := range c.dirs {
 		h := r.machine(fmt.Sprint("m", i), 11+i)
-		h.run([]string{"--backup-only", "--store", r.store, "--data-dir", h.dataDir(), "--etcd-data-dir", dir})
+		h.run([]string{"--backup-only", "--keys", keys, "--store", r.store, "--data-dir", h.dataDir(), "--etcd-data-dir", dir})
 		c.agents = append(c.agents, h.agent.Process.Pid)
 	}
 	r.eventually(time.Minute, "the first restore test", func() error {

@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -93,7 +94,7 @@ func BenchmarkDefragment(b *testing.B) {
 func BenchmarkFull(b *testing.B) {
 	mib := setting(b, "QUORATE_BENCH_FULL_MIB", 1024)
 	for b.Loop() {
-		r := newRig(b, "--backup-interval=0", "--", fmt.Sprint("--quota-backend-bytes=", mib<<20))
+		r := newOurs(b, "--backup-interval=0", "--", fmt.Sprint("--quota-backend-bytes=", mib<<20))
 		x, y, z := r.trio()
 		startAll(x, y, z)
 		r.voters(time.Minute, "a", "b", "c")
@@ -136,8 +137,10 @@ func (r *rig) freeByHand(b *testing.B, c *clientv3.Client) {
 	must(b, err)
 	leader := r.leader("a", "b", "c")
 	members := append(r.others(leader, "a", "b", "c"), leader.name)
+	files := pki.Issued(r.operatorDir())
 	etcdctl := func(endpoint string, args ...string) {
-		run(b, exec.Command(etcdbin.Etcdctl(b, etcdbin.V37), append([]string{"--endpoints=" + endpoint, "--command-timeout=10m"}, args...)...))
+		args = append(args, "--endpoints", endpoint, "--command-timeout=10m", "--cacert", files.CA, "--cert", files.Cert, "--key", files.Key)
+		run(b, exec.Command(etcdbin.Etcdctl(b, etcdbin.V37), args...))
 	}
 	etcdctl(leader.url(2379), "compact", fmt.Sprint(now.Header.Revision), "--physical")
 	for _, name := range members {

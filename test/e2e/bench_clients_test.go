@@ -16,27 +16,25 @@ import (
 // BenchmarkWatchBesideReads compares the time from a put to its event, on a connection that also
 // carries eight readers of 8 MiB each. The put takes another connection.
 func BenchmarkWatchBesideReads(b *testing.B) {
-	withAndWithoutTLS(b, func(b *testing.B, secure bool, how string) {
-		ours, theirs := startOurs(b, secure), startTheirs(b, secure)
-		watchers := []*clientv3.Client{ours.dial(b, 0), theirs.dial(b, 0)}
-		writers := []*clientv3.Client{ours.dial(b, 0, 1, 2), theirs.dial(b, 0, 1, 2)}
-		for _, c := range writers {
-			fill(b, c, 8)
-		}
-		for b.Loop() {
-			var delays [2][]float64
-			for range pairs {
-				for side := range delays {
-					delays[side] = append(delays[side], watchDelays(b, watchers[side], writers[side])...)
-				}
-			}
-			for _, percent := range []int{50, 99} {
-				at := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)*percent/100] }
-				ours, theirs := at(delays[0]), at(delays[1])
-				row(b, fmt.Sprintf("p%d from a put to its event beside large reads, %s, of %d and %d events", percent, how, len(delays[0]), len(delays[1])), "%.0f ms", ours, theirs, ours/theirs, "")
+	ours, theirs := startOurs(b), startTheirs(b)
+	watchers := []*clientv3.Client{ours.dial(b, 0), theirs.dial(b, 0)}
+	writers := []*clientv3.Client{ours.dial(b, 0, 1, 2), theirs.dial(b, 0, 1, 2)}
+	for _, c := range writers {
+		fill(b, c, 8)
+	}
+	for b.Loop() {
+		var delays [2][]float64
+		for range pairs {
+			for side := range delays {
+				delays[side] = append(delays[side], watchDelays(b, watchers[side], writers[side])...)
 			}
 		}
-	})
+		for _, percent := range []int{50, 99} {
+			at := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)*percent/100] }
+			ours, theirs := at(delays[0]), at(delays[1])
+			row(b, fmt.Sprintf("p%d from a put to its event beside large reads, of %d and %d events", percent, len(delays[0]), len(delays[1])), "%.0f ms", ours, theirs, ours/theirs, "")
+		}
+	}
 }
 
 // watchDelays returns the milliseconds of one turn's events.

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,8 +18,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // contender is a quorate cluster on default settings, or a plain one. Its data is in memory: on a
@@ -34,31 +31,15 @@ type contender struct {
 	dirs          []string // of a plain cluster's members
 }
 
-func withAndWithoutTLS(b *testing.B, run func(b *testing.B, secure bool, how string)) {
-	b.Run("plain", func(b *testing.B) { run(b, false, "without TLS") })
-	b.Run("TLS", func(b *testing.B) { run(b, true, "under mutual TLS") })
-}
-
 // startOurs returns once the log is shipped and the first restore test, which a cluster runs only once a day, is over.
-func startOurs(b *testing.B, secure bool) *contender {
+func startOurs(b *testing.B) *contender {
 	b.Setenv("TMPDIR", "/dev/shm")
-	r, c, scheme := newRig(b), &contender{}, "http://"
-	x, y, z := r.trio()
-	if secure {
-		ca := newAuthority(b)
-		ca.issue("ours", 30, x.addr, y.addr, z.addr, "127.0.0.1")
-		ca.issue("client", 20)
-		for _, port := range []string{"--", "--peer-"} {
-			r.flags = append(r.flags, port+"cert-file", ca.file("ours"), port+"key-file", ca.file("ours-key"), port+"trusted-ca-file", ca.file("ca"), port+"client-cert-auth")
-		}
-		c.tls, scheme = ca.client("client"), "https://"
-	}
-	startAll(x, y, z)
-	web := &http.Client{Transport: &http.Transport{TLSClientConfig: c.tls}}
+	r := formOurs(b)
+	c := &contender{tls: r.secure}
 	r.eventually(time.Minute, "the log is shipped, and a backup is restore-tested", func() error {
 		var ships, tested bool
 		for _, h := range r.nodes {
-			report, err := control.NewClient(scheme+h.addr+":2378", web).Report(b.Context())
+			report, err := h.report()
 			if err != nil {
 				return err
 			}
@@ -81,16 +62,10 @@ func startOurs(b *testing.B, secure bool) *contender {
 	return c
 }
 
-func startTheirs(b *testing.B, secure bool) *contender {
+func startTheirs(b *testing.B) *contender {
 	b.Setenv("TMPDIR", "/dev/shm")
-	way, c := plainWay{stock: true, sessions: true}, &contender{}
-	if secure {
-		way.ca, way.peerTLS = newAuthority(b), true
-	}
-	p := newPlain(b, way)
-	if secure {
-		c.tls = way.ca.client("client")
-	}
+	p := formTheirs(b, plainWay{stock: true, sessions: true})
+	c := &contender{tls: p.clientTLS()}
 	for _, h := range p.hosts {
 		c.endpoints, c.etcds = append(c.endpoints, h+":2379"), append(c.etcds, p.procs[h].Process.Pid)
 		c.dirs = append(c.dirs, filepath.Join(p.dataDir(h), "etcd"))
@@ -148,11 +123,11 @@ type outcome struct{ rate, p99, private, resident, agentCPU, etcdCPU float64 }
 // compare runs a workload on new clusters of each kind in turn, and adds its rows to the table. Only one
 // cluster exists at a time, so neither pays for the other's idle or deferred work.
 // QUORATE_BENCH_PAIRS and QUORATE_BENCH_SECONDS set the number and the length of the runs.
-func compare(b *testing.B, name string, start func(*testing.B, bool) *contender, secure bool, load workload, wantRate, wantRest string) {
+func compare(b *testing.B, name string, start func(*testing.B) *contender, load workload, wantRate, wantRest string) {
 	var runs [2][]outcome
 	for turn := range 2 * setting(b, "QUORATE_BENCH_PAIRS", pairs) {
 		side := (turn + 1) / 2 % 2 // A B B A
-		c := []func(*testing.B, bool) *contender{start, startTheirs}[side](b, secure)
+		c := []func(*testing.B) *contender{start, startTheirs}[side](b)
 		runs[side] = append(runs[side], measureRun(b, c, load))
 		c.close()
 	}

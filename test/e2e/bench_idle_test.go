@@ -4,14 +4,13 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
 // idleFor is how long a cluster settles, and then how long it is measured.
@@ -20,40 +19,20 @@ const idleFor = time.Minute
 // BenchmarkIdle compares three idle members, each in its own network namespace, with plain etcd on the same hosts.
 func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
-		w := wire(newRig(b), 3)
+		w := wire(newOurs(b), 3)
 		var pids []int
 		for name, h := range w.nodes {
 			w.clients[name].Close()
 			pids = append(pids, h.agent.Process.Pid, h.etcdPID())
 		}
+		w.web.CloseIdleConnections()
 		ours := w.measureIdle(b, pids)
 		w.end()
-		theirs := w.measureIdle(b, w.startPlain(b))
+		theirs := w.measureIdle(b, w.formTheirsOn(slices.Collect(maps.Values(w.nodes))...))
 		row(b, "idle: bytes between the machines", "%.0f kB/s", ours.kB, theirs.kB, ours.kB/theirs.kB, "<= 3")
 		row(b, "idle: CPU time of agents and etcds", "%.0f ms/s", ours.ms, theirs.ms, ours.ms/theirs.ms, "<= 2")
 		row(b, "idle: anonymous memory", "%.0f MB", ours.mb, theirs.mb, ours.mb/theirs.mb, "<= 4")
 	}
-}
-
-// startPlain starts plain etcd on each host, and returns the process IDs.
-func (w wired) startPlain(b *testing.B) (pids []int) {
-	var initial, addresses []string
-	for name, h := range w.nodes {
-		initial, addresses = append(initial, name+"="+h.url(2380)), append(addresses, h.addr)
-	}
-	for name, h := range w.nodes {
-		cmd := exec.Command(h.way[0], h.way[1:]...)
-		cmd.Args = append(cmd.Args, etcdbin.Etcd(b, etcdbin.V37), "--name", name, "--data-dir", b.TempDir(), "--initial-cluster", strings.Join(initial, ","),
-			"--listen-client-urls", h.url(2379), "--advertise-client-urls", h.url(2379), "--listen-peer-urls", h.url(2380), "--initial-advertise-peer-urls", h.url(2380))
-		must(b, cmd.Start())
-		b.Cleanup(func() {
-			must(b, cmd.Process.Kill())
-			_ = cmd.Wait() // it reports the signal
-		})
-		pids = append(pids, cmd.Process.Pid)
-	}
-	awaitHealthy(b, addresses)
-	return pids
 }
 
 // idleCost is of the whole cluster. Traffic and CPU time are for one second.

@@ -4,10 +4,8 @@ package e2e
 
 import (
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -22,8 +20,7 @@ func BenchmarkRegions(b *testing.B) {
 		return
 	}
 	for b.Loop() {
-		w := newWANWithoutKeys(b, 3, 2)
-		w.flags = append(w.flags, "--insecure") // as the etcd that it is compared with
+		w := newWAN(b, 3, 2)
 		ours, near := w.names(), w.names(1)
 		w.forms()
 		theirs := w.plainBeside(ours)
@@ -50,20 +47,12 @@ func BenchmarkRegions(b *testing.B) {
 
 // plainBeside starts an etcd cluster without agents, with one new host in the region of each of these.
 func (w *wan) plainBeside(hosts []string) (names []string) {
-	var initial []string
+	var added []*host
 	for _, n := range hosts {
 		h := w.add("plain-"+n, w.region[n])
-		names, initial = append(names, h.name), append(initial, h.name+"="+h.url(2380))
+		names, added = append(names, h.name), append(added, h)
 	}
-	for _, n := range names {
-		h := w.nodes[n]
-		cmd := exec.Command(h.way[0], slices.Concat(h.way[1:], []string{program, "etcd", "--name", n, "--data-dir", h.dataDir(),
-			"--listen-client-urls", h.url(2379), "--advertise-client-urls", h.url(2379), "--listen-peer-urls", h.url(2380),
-			"--initial-advertise-peer-urls", h.url(2380), "--initial-cluster", strings.Join(initial, ",")})...)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // an agent's etcd has its own session too
-		must(w.t, cmd.Start())
-		w.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	}
+	w.formTheirsOn(added...)
 	return names
 }
 

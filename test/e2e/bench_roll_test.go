@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"crypto/tls"
 	"fmt"
 	"testing"
 	"time"
@@ -22,11 +23,11 @@ func BenchmarkRoll(b *testing.B) {
 				name string
 				open func(testing.TB) fleet
 			}{
-				{"SIGTERM", func(t testing.TB) fleet { return newPlain(t, plainWay{}) }},
-				{"MoveLeader", func(t testing.TB) fleet { return newPlain(t, plainWay{moves: true}) }},
-				{"quorate", func(t testing.TB) fleet { return byHand{rolling(t)} }},
-				{orderedWay, func(t testing.TB) fleet { return ordered{byHand{rolling(t)}} }},
-				{stockWay, func(t testing.TB) fleet { return byHand{rolling(t, "--etcd", etcdbin.Etcd(t, etcdbin.V36))} }},
+				{"SIGTERM", func(t testing.TB) fleet { return formTheirs(t, plainWay{}) }},
+				{"MoveLeader", func(t testing.TB) fleet { return formTheirs(t, plainWay{moves: true}) }},
+				{"quorate", func(t testing.TB) fleet { return byHand{formOurs(t)} }},
+				{orderedWay, func(t testing.TB) fleet { return ordered{byHand{formOurs(t)}} }},
+				{stockWay, func(t testing.TB) fleet { return byHand{formOurs(t, "--etcd", etcdbin.Etcd(t, etcdbin.V36))} }},
 			} {
 				b.Run(fmt.Sprintf("%s-%d", way.name, rate), func(b *testing.B) { felt[way.name] = benchRoll(b, way.open(b), rate) })
 			}
@@ -57,6 +58,7 @@ func compareRolls(b *testing.B, name string, ours, theirs rolled) {
 // fleet is three members that can be rolled.
 type fleet interface {
 	endpoints() []string
+	clientTLS() *tls.Config
 	roll() time.Duration
 	close()
 }
@@ -66,7 +68,7 @@ type fleet interface {
 type rolled struct{ failed, p99, took float64 }
 
 func benchRoll(b *testing.B, fl fleet, rate int) rolled {
-	f := startTraffic(b, rate, rate, nil, fl.endpoints()...)
+	f := startTraffic(b, rate, rate, fl.clientTLS(), fl.endpoints()...)
 	var took []time.Duration
 	rolls := setting(b, "QUORATE_BENCH_ROLLS", 5)
 	for range rolls {
@@ -90,9 +92,10 @@ func benchRoll(b *testing.B, fl fleet, rate int) rolled {
 // byHand is quorate, without `quorate roll`.
 type byHand struct{ *rig }
 
-func (r byHand) endpoints() []string { return r.clientURLs() }
-func (r byHand) roll() time.Duration { return r.rollByHand() }
-func (r byHand) close()              { r.end(); clear(r.nodes) }
+func (r byHand) endpoints() []string    { return r.clientURLs() }
+func (r byHand) clientTLS() *tls.Config { return r.secure }
+func (r byHand) roll() time.Duration    { return r.rollByHand() }
+func (r byHand) close()                 { r.end(); clear(r.nodes) }
 
 // ordered is quorate by `quorate roll`.
 type ordered struct{ byHand }

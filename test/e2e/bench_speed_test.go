@@ -4,20 +4,18 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 )
 
 // shippingTrio is three agents on default settings that ship their log.
 func shippingTrio(b *testing.B) *rig {
-	r := newRig(b)
+	r := newOurs(b)
 	x, y, z := r.trio()
 	startAll(x, y, z)
 	r.voters(time.Minute, abc...)
@@ -26,27 +24,21 @@ func shippingTrio(b *testing.B) *rig {
 	return r
 }
 
-func dialAll(b *testing.B, endpoints []string) *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
-	must(b, err)
-	return c
-}
-
 // BenchmarkFailover compares the longest gap in acknowledged writes when the leader's etcd is
 // killed and restarted at once. QUORATE_BENCH_PAIRS sets the number of kills on each side.
 func BenchmarkFailover(b *testing.B) {
-	r, p := shippingTrio(b), newPlain(b, plainWay{sessions: true})
+	r, p := shippingTrio(b), formTheirs(b, plainWay{sessions: true})
 	for b.Loop() {
 		var ours, theirs []time.Duration
 		for range setting(b, "QUORATE_BENCH_PAIRS", pairs) {
 			leader := p.leader(b)
-			theirs = append(theirs, writeGap(b, p.endpoints(), func() {
+			theirs = append(theirs, writeGap(b, p.clientTLS(), p.endpoints(), func() {
 				must(b, p.procs[leader].Process.Kill())
 				_ = p.procs[leader].Wait()
 				p.start(leader)
 			}))
 			p.awaitHealthy(leader)
-			ours = append(ours, writeGap(b, r.clientURLs(), r.leader(abc...).killEtcd))
+			ours = append(ours, writeGap(b, r.secure, r.clientURLs(), r.leader(abc...).killEtcd))
 			r.voters(time.Minute, abc...)
 		}
 		ratio := median(ours).Seconds() / median(theirs).Seconds()
@@ -58,7 +50,7 @@ func BenchmarkFailover(b *testing.B) {
 }
 
 func (p *plain) leader(b *testing.B) string {
-	c := dialAll(b, p.endpoints())
+	c := dialAll(b, p.clientTLS(), p.endpoints())
 	defer c.Close()
 	for _, h := range p.hosts {
 		s, err := c.Status(b.Context(), p.clientURL(h))
@@ -73,8 +65,8 @@ func (p *plain) leader(b *testing.B) string {
 
 // writeGap is the longest time between acknowledged writes of 8 writers with a request timeout
 // of 200 ms, from the kill until 200 writes that began after it were acknowledged.
-func writeGap(b *testing.B, endpoints []string, kill func()) (gap time.Duration) {
-	c := dialAll(b, endpoints)
+func writeGap(b *testing.B, secure *tls.Config, endpoints []string, kill func()) (gap time.Duration) {
+	c := dialAll(b, secure, endpoints)
 	defer c.Close()
 	var mu sync.Mutex
 	var killed, last time.Time

@@ -48,8 +48,18 @@ func median(all []time.Duration) time.Duration {
 	return s[len(s)/2]
 }
 
-func healthy(host string) bool {
-	resp, err := http.Get("http://" + host + ":2379/health")
+func awaitHealthy(b *testing.B, hosts []string) {
+	var urls []string
+	for _, h := range hosts {
+		urls = append(urls, "http://"+h+":2379")
+	}
+	awaitServing(b, http.DefaultClient, urls)
+}
+
+func healthy(host string) bool { return serves(http.DefaultClient, "http://"+host+":2379") }
+
+func serves(web *http.Client, clientURL string) bool {
+	resp, err := web.Get(clientURL + "/health")
 	if err != nil {
 		return false
 	}
@@ -57,17 +67,27 @@ func healthy(host string) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-func awaitHealthy(b *testing.B, hosts []string) {
-	deadline := time.Now().Add(time.Minute)
-	for slices.ContainsFunc(hosts, func(h string) bool { return !healthy(h) }) {
+func awaitServing(t testing.TB, web *http.Client, clientURLs []string) {
+	fails := func(url string) bool { return !serves(web, url) }
+	for deadline := time.Now().Add(time.Minute); slices.ContainsFunc(clientURLs, fails); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			b.Fatal("not healthy within a minute")
+			t.Fatal("not healthy within a minute")
 		}
-		time.Sleep(5 * time.Millisecond)
 	}
+	web.CloseIdleConnections()
 }
 
-func formRaw(b *testing.B) time.Duration { return formOn(b, b.TempDir(), 3) }
+func formRaw(b *testing.B) time.Duration {
+	r := newOurs(b)
+	x, y, z := r.trio()
+	began := time.Now()
+	pids := r.formTheirsOn(x, y, z)
+	took := time.Since(began)
+	for _, pid := range pids {
+		must(b, syscall.Kill(pid, syscall.SIGKILL))
+	}
+	return took
+}
 
 // rawHosts are the addresses of n etcds that nobody looks after, and the
 // initial cluster that they make.
@@ -109,15 +129,11 @@ func formOn(b *testing.B, dir string, n int, on ...apart) time.Duration {
 }
 
 func formQuorate(b *testing.B) time.Duration {
-	r := newRig(b)
-	r.trio()
-	var hosts []string
+	r := newOurs(b)
+	x, y, z := r.trio()
 	began := time.Now()
-	for _, h := range r.nodes {
-		h.start()
-		hosts = append(hosts, h.addr)
-	}
-	awaitHealthy(b, hosts)
+	startAll(x, y, z)
+	awaitServing(b, r.web, r.clientURLs())
 	took := time.Since(began)
 	r.end()
 	r.nodes = nil

@@ -51,7 +51,7 @@ func (p *plain) cpuTicks(b *testing.B) (sum float64) {
 
 // putFor returns the puts a second of 64 writers, with values of 256 bytes.
 func (p *plain) putFor(b *testing.B, length time.Duration) float64 {
-	c, value := dialAll(b, p.endpoints()), strings.Repeat("v", 256)
+	c, value := dialAll(b, p.clientTLS(), p.endpoints()), strings.Repeat("v", 256)
 	defer c.Close()
 	var puts atomic.Int64
 	var writers errgroup.Group

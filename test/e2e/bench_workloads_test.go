@@ -16,11 +16,9 @@ import (
 
 // BenchmarkPuts compares 32 busy clients that put new keys with values of 256 bytes.
 func BenchmarkPuts(b *testing.B) {
-	withAndWithoutTLS(b, func(b *testing.B, secure bool, how string) {
-		for b.Loop() {
-			compare(b, "puts "+how, startOurs, secure, putLoad, ">= 1.05", "")
-		}
-	})
+	for b.Loop() {
+		compare(b, "puts", startOurs, putLoad, ">= 1.05", "")
+	}
 }
 
 func putLoad(b *testing.B, c *contender) func(time.Time, func(time.Duration)) error {
@@ -49,7 +47,7 @@ func halfRandom(size int) string {
 // BenchmarkKubernetes compares requests like those of Kubernetes' API server. An operation is one request.
 func BenchmarkKubernetes(b *testing.B) {
 	for b.Loop() {
-		compare(b, "requests like Kubernetes'", startOurs, false, kubernetesLoad, ">= 1.0", "<= 1.1")
+		compare(b, "requests like Kubernetes'", startOurs, kubernetesLoad, ">= 1.0", "<= 1.1")
 	}
 }
 
@@ -131,7 +129,7 @@ func listPages(ctx context.Context, c *clientv3.Client, from, end string, timed 
 // BenchmarkWatchers compares 5,000 watchers on 100 connections. An operation is one event, timed from the start of its put.
 func BenchmarkWatchers(b *testing.B) {
 	for b.Loop() {
-		compare(b, "events for 5,000 watchers", startOurs, false, watcherLoad, ">= 1.0", "<= 1.1")
+		compare(b, "events for 5,000 watchers", startOurs, watcherLoad, ">= 1.0", "<= 1.1")
 	}
 }
 

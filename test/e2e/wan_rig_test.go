@@ -57,13 +57,6 @@ type wan struct {
 // The test must begin with ranInOwnProcess, and may have one wan at a time.
 func newWAN(t testing.TB, hosts ...int) *wan {
 	t.Helper()
-	w := newWANWithoutKeys(t, hosts...)
-	w.protect()
-	return w
-}
-
-func newWANWithoutKeys(t testing.TB, hosts ...int) *wan {
-	t.Helper()
 	if all, err := net.Interfaces(); err != nil || slices.ContainsFunc(all, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }) {
 		t.Fatalf("a wan needs a network namespace of its own; this one has %v (%v)", all, err)
 	}
@@ -85,6 +78,7 @@ func newWANWithoutKeys(t testing.TB, hosts ...int) *wan {
 		}
 	}
 	w.flags = append(w.flags, "--size", fmt.Sprint(len(w.nodes)))
+	w.protect()
 	w.list(w.names()...)
 	return w
 }
