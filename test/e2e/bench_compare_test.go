@@ -31,7 +31,8 @@ type contender struct {
 	dirs          []string // of a plain cluster's members
 }
 
-// startOurs returns once the log is shipped and the first restore test, which a cluster runs only once a day, is over.
+// startOurs returns once the log is shipped and the first restore test and check of older backups are over.
+// A cluster runs those only once a day.
 func startOurs(b *testing.B) *contender {
 	b.Setenv("TMPDIR", "/dev/shm")
 	r := formOurs(b)
@@ -46,7 +47,7 @@ func startOurs(b *testing.B) *contender {
 			ships = ships || report.Log != nil && report.Log.Shipping && report.Log.End.SHA256 != ""
 			tested = tested || report.Proven != ""
 		}
-		if !ships || !tested {
+		if !ships || !tested || r.counted(agentPort, "quorate_backup_rereads_total") == 0 {
 			return errors.New("not yet")
 		}
 		return nil
