@@ -72,6 +72,7 @@ func backUpOnce(ctx context.Context, version string, c config.Config, errOut io.
 	work.Go(func() { reloading.reload(ctx, a) })
 	work.Go(func() { w.keepRecord(ctx) })
 	work.Go(func() { trim(ctx) })
+	work.Go(func() { agentGC(w.Config.BackupOnly).Pace(ctx) })
 	work.Go(func() { w.sendHeartbeats(ctx, a) })
 	work.Go(func() { w.watchDependencies(ctx, a) })
 	work.Go(func() { w.recordFound(ctx, a) })

@@ -116,6 +116,7 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	work.Go(func() { w.keepRegistry(ctx, source, a) })
 	work.Go(func() { w.renewCerts(ctx, a) })
 	work.Go(func() { trim(ctx) })
+	work.Go(func() { agentGC(w.Config.BackupOnly).Pace(ctx) })
 	work.Go(func() { w.sendHeartbeats(ctx, a) })
 	work.Go(func() { w.watchFiles(ctx, a) })
 	work.Go(func() { w.watchDependencies(ctx, a) })

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/tune"
 )
 
 // trim gives memory back, often at first and then now and then: the agent shares its machine with etcd.
@@ -27,13 +28,13 @@ func trim(ctx context.Context) {
 	}
 }
 
-// gcPercent is the agent's GOGC. A low value keeps it small beside etcd. With --backup-only, its
+// agentGC keeps the agent small beside etcd, except while it ships many writes. With --backup-only, its
 // CPU time counts for more: 3 MB of memory save an eighth of that.
-func gcPercent(backupOnly bool) int {
+func agentGC(backupOnly bool) tune.GC {
 	if backupOnly {
-		return 100
+		return tune.GC{Small: 100, Large: 100, Spare: 16 << 20}
 	}
-	return 40
+	return tune.GC{Small: 40, Large: 40, Spare: 16 << 20}
 }
 
 // useOneProcessor is for an agent with --backup-only, which mostly waits. With more processors, Go wakes

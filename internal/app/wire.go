@@ -69,7 +69,7 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 // wire is Wire for a filled configuration, with the recent log of the process, which outlasts a
 // restart of the agent within it.
 func wire(ctx context.Context, version string, filled config.Config, resumes bool, errOut io.Writer, recent *bugreport.RecentLog) (*Wiring, error) {
-	debug.SetGCPercent(gcPercent(filled.BackupOnly))
+	debug.SetGCPercent(agentGC(filled.BackupOnly).Large)
 	w := &Wiring{Config: filled, resumes: resumes, level: new(slog.LevelVar), current: new(atomic.Pointer[config.Config])}
 	log := slog.New(slog.NewMultiHandler(recent.Handler(), w.logger(errOut).Handler()))
 	w.Parts.Log = log

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/journald"
+	"github.com/quorate/quorate/internal/sys/tune"
 )
 
 // cli is the whole command line: one file a subcommand. `quorate --help` lists the commands in this order, with their brief tags.
@@ -110,6 +111,9 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 	}
 	if len(args) == 2 && args[1] == deaf.Subcommand {
 		return deaf.Work(os.Stdin, out)
+	}
+	if len(args) > 1 && args[1] == "run" {
+		tune.RelaxTimers()
 	}
 	bypassProxyForMetadata()
 	app.ProtectRunningEtcds()

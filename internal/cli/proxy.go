@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/proxy"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/tune"
 )
 
 // proxyCmd is one local address for a whole cluster.
@@ -55,6 +56,7 @@ func (c *proxyCmd) Run(ctx context.Context, to streams) error {
 	}
 	log := slog.New(slog.NewTextHandler(to.err, nil))
 	log.Info("proxying to etcd", "listen", ln.Addr().String(), "endpoints", c.Endpoints)
+	go tune.GC{Small: 100, Large: 100, Spare: 16 << 20}.Pace(ctx)
 	return proxy.Serve(ctx, ln, proxy.Options{Endpoints: c.Endpoints, Secure: c.secure(), TLS: c.secureHTTP(), AgentPort: c.AgentPort, Log: log,
 		Member: func(at string) proxy.Member {
 			return etcd.Dial(at, c.etcdFiles(), etcd.Credentials{User: c.User, Password: func() (string, error) { return passwordIn(c.PasswordFile) }})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/tune"
 	"github.com/quorate/quorate/internal/top"
 )
 
@@ -132,7 +134,7 @@ func (c *Client) config(ctx context.Context) clientv3.Config {
 			MinConnectTimeout: 3 * time.Second,
 		}),
 	}
-	dial = append(dial, c.options...)
+	dial = slices.Concat(dial, tune.Client(), c.options)
 	if c.tls.Enabled() {
 		dial = append(dial, grpc.WithTransportCredentials(c.tls.Credentials()))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/tune"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -72,7 +73,7 @@ func Launch(dir string, bin Binary, args, env []string) (*Process, error) {
 	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
+	if err := tune.StartUnrelaxed(cmd); err != nil {
 		return nil, fmt.Errorf("starting etcd: %w", err)
 	}
 	// Until Wait the child keeps its pid and its entry in /proc, dead or not.

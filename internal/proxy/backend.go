@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/tune"
 )
 
 // Member is how a member is asked about itself. Safe for concurrent use.
@@ -58,7 +59,7 @@ func newBackend(at string, secure credentials.TransportCredentials, ask func(str
 	b.unfit, b.fail = context.WithCancel(context.Background())
 	_, host, _ := strings.Cut(at, "://")
 	var err error
-	b.conn, err = grpc.NewClient("passthrough:///"+host, grpc.WithTransportCredentials(secure),
+	b.conn, err = grpc.NewClient("passthrough:///"+host, append(tune.Client(), grpc.WithTransportCredentials(secure),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 			if err == nil {
@@ -71,7 +72,7 @@ func newBackend(at string, secure credentials.TransportCredentials, ask func(str
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 3 * time.Second,
-		}))
+		}))...)
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/progress"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/tune"
 )
 
 // anySize: etcd and its clients have limits of their own.
@@ -45,9 +46,9 @@ func Serve(ctx context.Context, ln net.Listener, o Options) error {
 	var followed sync.WaitGroup
 	followed.Go(func() { f.follow(following) })
 	defer func() { stop(); followed.Wait() }()
-	s := grpc.NewServer(grpc.ForceServerCodecV2(raw{}), grpc.MaxRecvMsgSize(anySize), grpc.MaxSendMsgSize(anySize), grpc.MaxConcurrentStreams(math.MaxUint32),
+	s := grpc.NewServer(append(tune.Server(), grpc.ForceServerCodecV2(raw{}), grpc.MaxRecvMsgSize(anySize), grpc.MaxSendMsgSize(anySize), grpc.MaxConcurrentStreams(math.MaxUint32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingPause}),
-		grpc.UnknownServiceHandler(func(_ any, in grpc.ServerStream) error { return f.serve(in) }))
+		grpc.UnknownServiceHandler(func(_ any, in grpc.ServerStream) error { return f.serve(in) }))...)
 	web := f.httpServer()
 	both := cmux.New(ln)
 	calls, requests := both.Match(cmux.HTTP2()), both.Match(cmux.Any())
@@ -75,11 +76,8 @@ func Serve(ctx context.Context, ln net.Listener, o Options) error {
 // serve passes one call on.
 func (f *fleet) serve(in grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(in)
-	ctx := in.Context()
-	if md, ok := metadata.FromIncomingContext(ctx); ok {
-		ctx = metadata.NewOutgoingContext(ctx, md.Copy()) // the client's token, and whether it wants a leader
-	}
-	ctx = metadata.AppendToOutgoingContext(ctx, cluster.ProxyHeader, "1")
+	md, _ := metadata.FromIncomingContext(in.Context()) // a copy, with the client's token and whether it wants a leader
+	ctx := metadata.AppendToOutgoingContext(metadata.NewOutgoingContext(in.Context(), md), cluster.ProxyHeader, "1")
 	if k := kindOf(method); k != streams {
 		return f.unary(ctx, in, method, k)
 	}
@@ -113,7 +111,7 @@ func (f *fleet) unary(ctx context.Context, in grpc.ServerStream, method string, 
 		if err != nil {
 			return err
 		}
-		if err := in.SendHeader(header); err != nil {
+		if err := in.SetHeader(header); err != nil {
 			return err
 		}
 		return in.SendMsg(&answer)

@@ -97,12 +97,13 @@ func describe(s Segment) (Header, []byte, error) {
 }
 
 func (c *Codec) pack(payload []byte) ([]byte, error) {
-	var out bytes.Buffer
-	w, err := c.seal.Encrypt(&out)
+	compressed := c.enc.EncodeAll(payload, make([]byte, 0, c.enc.MaxEncodedSize(len(payload))))
+	out := bytes.NewBuffer(make([]byte, 0, len(compressed)+4<<10)) // with space for the encryption's header and tags
+	w, err := c.seal.Encrypt(out)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := w.Write(c.enc.EncodeAll(payload, make([]byte, 0, c.enc.MaxEncodedSize(len(payload))))); err != nil {
+	if _, err := w.Write(compressed); err != nil {
 		return nil, err
 	}
 	if err := w.Close(); err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/tune"
 )
 
 // Run is the built-in etcd. The one that an agent starts serves behind a
@@ -84,7 +85,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.log.Info("Running: ", zap.Strings("args", args))
 	cfg.SetupGlobalLoggers()
 	tuneRuntime(g.ctx, cfg)
-	cfg.GRPCAdditionalServerOptions = slices.Concat(cfg.GRPCAdditionalServerOptions, g.roleOptions(), g.gate.Options(), tunedServer())
+	cfg.GRPCAdditionalServerOptions = slices.Concat(cfg.GRPCAdditionalServerOptions, g.roleOptions(), g.gate.Options(), tune.Server())
 	cfg.ServiceRegister = g.note
 	cfg.UserHandlers = map[string]http.Handler{
 		cluster.LineagePath:         http.HandlerFunc(g.serveLineage),

@@ -76,3 +76,12 @@ func TestKeptLogLeavesTheOperatorsValue(t *testing.T) {
 		}
 	}
 }
+
+func await(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("not within a minute: %s", what)
+		}
+	}
+}

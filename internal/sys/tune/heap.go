@@ -1,4 +1,4 @@
-package builtin
+package tune
 
 import (
 	"context"
@@ -12,19 +12,22 @@ import (
 )
 
 const (
-	// spareHeap is how much a busy etcd's heap may grow beyond Go's default before a collection. By
-	// default it only doubles, so a small one is collected several times a second.
-	spareHeap = 64 << 20
-	// smallHeap is the live size below which collecting often costs a quiet etcd little.
+	// smallHeap is the live size below which collecting often costs a quiet process little.
 	smallHeap = 32 << 20
-	// etcd is busy if it allocates busyBytes within a period, as about 100 puts a second do.
+	// A process is busy if it allocates busyBytes within a period, as etcd does for about 100 puts a second.
 	busyBytes  = 16 << 20
 	busyPeriod = 10 * time.Second
 
-	defaultPercent = 100
-	quietPercent   = 25
-	mostPercent    = 400
+	mostPercent = 400
 )
+
+// GC says how much memory a process trades for CPU time.
+type GC struct {
+	Small, Large int // GOGC of a quiet process, by the size of its heap
+	// Spare is how many bytes a busy process's heap may grow beyond Large before a collection.
+	// Without it, a small heap is collected several times a second.
+	Spare uint64
+}
 
 // heap is Go's account of memory, in bytes.
 type heap struct {
@@ -40,17 +43,17 @@ func readHeap() heap {
 
 // pacer chooses GOGC.
 type pacer struct {
-	spare     uint64 // see spareHeap
+	GC
 	allocated uint64 // before this period
 	wasBusy   bool   // in the last period
 }
 
 // newPacer takes at most a sixteenth of a memory limit, which may have been chosen for plain etcd.
-func newPacer(uses []limits.Use) *pacer {
-	p := &pacer{spare: spareHeap}
+func newPacer(gc GC, uses []limits.Use) *pacer {
+	p := &pacer{GC: gc}
 	for _, u := range uses {
 		if u.Resource == limits.Memory {
-			p.spare = min(p.spare, u.Limit/16)
+			p.Spare = min(p.Spare, u.Limit/16)
 		}
 	}
 	return p
@@ -62,21 +65,21 @@ func (p *pacer) endPeriod(h heap)   { p.allocated, p.wasBusy = h.allocated, p.is
 func (p *pacer) percent(h heap) int {
 	switch {
 	case p.wasBusy || p.isBusy(h):
-		return int(min(defaultPercent+100*p.spare/max(h.live, 1), mostPercent)) / 10 * 10 // each change stops the world
+		return min(p.Large+int(100*p.Spare/max(h.live, 1)), mostPercent) / 10 * 10 // each change stops the world
 	case h.live < smallHeap:
-		return quietPercent
+		return p.Small
 	}
-	return defaultPercent
+	return p.Large
 }
 
-// paceGC sets GOGC until ctx ends, and shrinks a small heap at once when a load has gone. It also looks
+// Pace sets GOGC until ctx ends, and shrinks a small heap at once when a load has gone. It also looks
 // after each collection, because the timer would be too late for a heap that grows quickly.
-func paceGC(ctx context.Context) {
+func (gc GC) Pace(ctx context.Context) {
 	collected := make(chan struct{}, 1)
 	collected <- struct{}{}
 	periods := time.Tick(busyPeriod)
-	p := newPacer(limits.OfControlGroups(os.Getpid()))
-	for last := defaultPercent; ; {
+	p := newPacer(gc, limits.OfControlGroups(os.Getpid()))
+	for last := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -87,7 +90,7 @@ func paceGC(ctx context.Context) {
 		}
 		if percent := p.percent(readHeap()); percent != last {
 			debug.SetGCPercent(percent)
-			if percent == quietPercent && p.allocated > 0 { // not while etcd starts
+			if percent == p.Small && p.allocated > 0 { // not while the process starts
 				debug.FreeOSMemory()
 			}
 			last = percent

@@ -1,4 +1,4 @@
-package builtin
+package tune
 
 import (
 	"net"
@@ -15,7 +15,7 @@ import (
 func TestWindowsAreFixed(t *testing.T) {
 	l, err := net.Listen("tcp", process.FreeAddr(t))
 	must(t, err)
-	server := grpc.NewServer(tunedServer()...)
+	server := grpc.NewServer(Server()...)
 	defer server.Stop()
 	go func() { _ = server.Serve(l) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
@@ -41,5 +41,12 @@ func await(t *testing.T, what string, ok func() bool) {
 		if time.Now().After(end) {
 			t.Fatalf("not within a minute: %s", what)
 		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }
