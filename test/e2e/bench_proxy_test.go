@@ -37,6 +37,9 @@ func BenchmarkProxy(b *testing.B) {
 	})
 	b.Run("Puts", func(b *testing.B) {
 		clients := [2]*clientv3.Client{r.dial(at), r.client(r.leader(abc...).name)}
+		for _, c := range clients {
+			r.put(c, "connected", "")
+		}
 		var rate, p99 [2][]float64
 		var ratios []float64
 		for pair := range setting(b, "QUORATE_BENCH_PAIRS", pairs) {
