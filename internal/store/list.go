@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// longestListStall is the most that one page of a listing is ever given.
+// longestListStall is the limit of the last attempt at a listing.
 const longestListStall = 16 * time.Minute
 
 var errListStalled = errors.New("the listing made no progress")
@@ -25,8 +25,8 @@ func (s *Store) List(ctx context.Context, prefix string) ([]Object, error) {
 
 // ListAfter is List without the keys up to after.
 //
-// A versioned S3 bucket may scan delete markers for minutes before it answers. So if a page
-// does not come while the store answers other requests, the listing is repeated with twice the time.
+// A versioned S3 bucket may scan delete markers for minutes before it answers. So a listing
+// may take that long while the store answers other requests.
 func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, error) {
 	want := Span{Prefix: s.base + prefix, Limit: math.MaxInt, Unordered: true}
 	if after > prefix && s.StartsAfter() {
@@ -47,25 +47,12 @@ func (s *Store) pagesOf(want Span) pager {
 
 // listPatiently collects the pages, with more time if they are slow, and makes their keys relative.
 func (s *Store) listPatiently(ctx context.Context, prefix string, pages pager) ([]Object, error) {
-	limit := readStall
-	if needed, ok := s.listStalls.Load(prefix); ok {
-		limit = needed.(time.Duration)
-	}
-	all, slowest, err := s.list(ctx, pages, limit)
-	for errors.Is(err, errListStalled) && limit < longestListStall && s.answers(ctx) {
-		limit = min(2*limit, longestListStall)
-		slog.Warn("the store is slow to list; trying again with more time. On a versioned bucket, expire old versions and delete markers",
-			"store", s.String(), "prefix", prefix, "limit", limit)
-		all, slowest, err = s.list(ctx, pages, limit)
-	}
+	all, err := s.list(ctx, prefix, pages, readStall)
 	if err == nil && s.closed.Load() {
 		err = errClosed
 	}
 	if err != nil {
 		return nil, s.wrap("listing", strconv.Quote(prefix), err)
-	}
-	if s.listStalls.Delete(prefix); 2*slowest > readStall {
-		s.listStalls.Store(prefix, min(2*slowest, longestListStall))
 	}
 	for i := range all {
 		all[i].Key = strings.TrimPrefix(all[i].Key, s.base)
@@ -76,24 +63,45 @@ func (s *Store) listPatiently(ctx context.Context, prefix string, pages pager) (
 // StartsAfter reports that ListAfter has the server skip the earlier keys, with their delete markers.
 func (s *Store) StartsAfter() bool { return s.at.scheme == "s3" }
 
-// list gives each page the limit, and returns how long the slowest took.
-func (s *Store) list(ctx context.Context, pages pager, limit time.Duration) ([]Object, time.Duration, error) {
-	type listing struct {
-		objects []Object
-		slowest time.Duration
-	}
-	ctx, dog := watch(ctx)
+// list gives each page the limit. If one is late while the store answers other requests, the server may
+// be scanning, or the connection may be dead. So the listing goes on, and a second one with twice the limit joins it.
+func (s *Store) list(ctx context.Context, prefix string, pages pager, limit time.Duration) ([]Object, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	late, dog := watch(context.Background())
 	defer dog.end()
 	dog.expect(limit, errListStalled)
-	l, err := await(ctx, s.slots, func() (l listing, err error) {
-		asked := time.Now()
-		err = pages(ctx, func(page []Object) {
-			dog.restart()
-			l.objects, l.slowest, asked = append(l.objects, page...), max(l.slowest, time.Since(asked)), time.Now()
+	first := begin(func() ([]Object, error) {
+		return await(ctx, s.slots, func() (all []Object, _ error) {
+			err := pages(ctx, func(page []Object) {
+				dog.restart()
+				all = append(all, page...)
+			})
+			return all, err
 		})
-		return l, err
 	})
-	return l.objects, l.slowest, err
+	select {
+	case o := <-first:
+		return o.value, o.err
+	case <-late.Done():
+	}
+	second := begin(func() ([]Object, error) {
+		if limit >= longestListStall || !s.answers(ctx) {
+			return nil, context.Cause(late)
+		}
+		slog.Warn("the store is slow to list. On a versioned bucket, expire old versions and delete markers", "store", s.String(), "prefix", prefix, "waited", limit)
+		return s.list(ctx, prefix, pages, min(2*limit, longestListStall))
+	})
+	for {
+		select {
+		case o := <-first:
+			if o.err == nil {
+				return o.value, nil
+			}
+		case o := <-second:
+			return o.value, o.err
+		}
+	}
 }
 
 // answers reports whether the store answers a small request.

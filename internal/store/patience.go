@@ -20,14 +20,25 @@ const (
 // slots has one entry for each operation under way.
 type slots chan struct{}
 
+type outcome[T any] struct {
+	value T
+	err   error
+}
+
+// begin runs f in a goroutine, which ends even if nobody takes the outcome.
+func begin[T any](f func() (T, error)) <-chan outcome[T] {
+	done := make(chan outcome[T], 1)
+	go func() {
+		v, err := f()
+		done <- outcome[T]{v, err}
+	}()
+	return done
+}
+
 // await runs f where it can be left behind: it returns when f does, or when ctx
 // ends, whichever comes first. An f that is left behind keeps its slot until it
 // returns, and what it says then is lost.
 func await[T any](ctx context.Context, s slots, f func() (T, error)) (T, error) {
-	type outcome struct {
-		value T
-		err   error
-	}
 	var none T
 	if ctx.Err() != nil {
 		return none, context.Cause(ctx)
@@ -37,12 +48,10 @@ func await[T any](ctx context.Context, s slots, f func() (T, error)) (T, error) 
 	case <-ctx.Done():
 		return none, fmt.Errorf("waiting for one of %d running store operations to finish: %w", cap(s), context.Cause(ctx))
 	}
-	done := make(chan outcome, 1)
-	go func() {
+	done := begin(func() (T, error) {
 		defer func() { <-s }()
-		v, err := f()
-		done <- outcome{v, err}
-	}()
+		return f()
+	})
 	select {
 	case o := <-done:
 		return o.value, explained(ctx, o.err)

@@ -48,9 +48,7 @@ type Store struct {
 	bulk   slots // see lane
 	tally  *tally
 	closed atomic.Bool
-	// listStalls is how long a page may take, for the prefixes whose last listing was slow.
-	listStalls sync.Map
-	hints      sync.Map
+	hints  sync.Map
 	// noConditions says that the server has rejected a conditional write; see Lenient.
 	noConditions atomic.Bool
 	silence      silence

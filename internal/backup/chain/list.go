@@ -21,7 +21,7 @@ func List(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error)
 func (o outliner) withPacks(ctx context.Context, epoch cluster.Epoch) ([]Chain, error) {
 	found, err := o.all(ctx, epoch)
 	if err == nil { // in this order, a segment that is being packed is in one of the two
-		err = found.addPacks(ctx, o.st, under(packPrefix, epoch))
+		err = found.addPacks(ctx, o.st, under(packPrefix, epoch), position{})
 	}
 	return found.chains(err)
 }
@@ -29,6 +29,20 @@ func (o outliner) withPacks(ctx context.Context, epoch cluster.Epoch) ([]Chain, 
 // ListUnpacked is List without the packs, so the log looks as if they had been pruned.
 func ListUnpacked(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
 	found, err := newOutliner(ctx, st).all(ctx, epoch)
+	return found.chains(err)
+}
+
+// ListLatest is List without the packs that end before the first unpacked segment. So it does not pass
+// the delete markers of pruned packs.
+func ListLatest(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
+	found, err := newOutliner(ctx, st).all(ctx, epoch)
+	var first position
+	if loose, _ := found.chains(err); len(loose) > 0 {
+		first = position{loose[0].id(), loose[0].First()}
+	}
+	if err == nil {
+		err = found.addPacks(ctx, st, under(packPrefix, epoch), first)
+	}
 	return found.chains(err)
 }
 
@@ -65,7 +79,7 @@ func ListAfter(ctx context.Context, st Objects, end cluster.LogEnd) (later []Cha
 	objects, err := listAtLeast(ctx, st, EpochPrefix(end.Epoch), Key(end.Epoch, end.Chain, end.Number), math.MaxInt32)
 	found := listing{}
 	if found.add(objects); err == nil && len(found) > 0 {
-		err = found.addPacks(ctx, st, under(packPrefix, end.Epoch))
+		err = found.addPacks(ctx, st, under(packPrefix, end.Epoch), position{})
 	}
 	all, err := found.chains(err)
 	for _, c := range all {
@@ -123,9 +137,15 @@ func (l listing) add(objects []store.Object) {
 	}
 }
 
-// addPacks also tells a reader of packs what it has found.
-func (l listing) addPacks(ctx context.Context, st Objects, prefix string) error {
-	objects, err := st.List(ctx, prefix)
+// addPacks adds the packs that end at or after a position, and tells a reader of packs about them.
+// The zero position is the front.
+func (l listing) addPacks(ctx context.Context, st Objects, prefix string, from position) (err error) {
+	var objects []store.Object
+	if from.number > 0 {
+		objects, err = listAtLeast(ctx, st, prefix, from.packsFrom(from.number), math.MaxInt32)
+	} else {
+		objects, err = st.List(ctx, prefix)
+	}
 	if reader, ok := ability[*unpacker](st); ok {
 		reader.learn(objects)
 	}
@@ -232,7 +252,7 @@ func relist(ctx context.Context, st Objects, c Chain, upTo uint64, add func(span
 // withItsPacks returns c with the packs that it has now.
 func withItsPacks(ctx context.Context, st Objects, c Chain) (Chain, error) {
 	found := listing{}
-	_, err := found.chains(found.addPacks(ctx, st, c.id().packFolder()))
+	_, err := found.chains(found.addPacks(ctx, st, c.id().packFolder(), position{}))
 	c.packs = found.of(c.id()).packs
 	return c, err
 }

@@ -86,6 +86,9 @@ func (o outliner) knownEnd(ctx context.Context, epoch cluster.Epoch) (end positi
 	if ends := positions(o.hints().Ends, epoch); len(ends) > 0 {
 		end.id = ends[len(ends)-1].id
 		end.number = o.hintedEnd(end.id)
+	} else if starts := positions(o.hints().Starts, epoch); len(starts) > 0 {
+		end = starts[len(starts)-1]
+		end.number = max(end.number, o.hintedEnd(end.id))
 	}
 	if !hasMarkers(o.st) {
 		return end, nil

@@ -33,7 +33,7 @@ func Pack(ctx context.Context, st *store.Store, c Chain, before uint64, scratch 
 	}
 	p := packer{st: st, in: c.id(), before: before, packs: newUnpacker(st), draft: draft{dir: scratch}, say: say}
 	defer p.draft.discard()
-	err := listing{}.addPacks(ctx, p.packs, p.in.packFolder())
+	err := listing{}.addPacks(ctx, p.packs, p.in.packFolder(), position{})
 	if err == nil {
 		err = eachLoose(ctx, st, old, func(batch []Part) error { return p.take(ctx, batch) })
 	}

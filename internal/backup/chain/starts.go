@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -78,14 +77,8 @@ func (o outliner) fromStarts(ctx context.Context, epoch cluster.Epoch) (listing,
 // packsFrom lists the packs of an epoch, or with 0 of all, that end at or after a position.
 // The zero position is the front.
 func packsFrom(ctx context.Context, st Objects, epoch cluster.Epoch, p position) ([]Chain, error) {
-	after := ""
-	if p.number > 0 {
-		after = p.packsFrom(p.number)
-	}
-	objects, err := listAtLeast(ctx, st, under(packPrefix, epoch), after, math.MaxInt32)
 	found := listing{}
-	found.add(objects)
-	return found.chains(err)
+	return found.chains(found.addPacks(ctx, st, under(packPrefix, epoch), p))
 }
 
 // withPackedChains adds the later chains that have packs, and every chain that may lie before them.

@@ -28,20 +28,30 @@ func Fixed(ctx context.Context, src Source, b cluster.Backup, end cluster.LogEnd
 	if end == (cluster.LogEnd{}) {
 		return p, nil
 	}
-	chains, err := chain.ListWith(ctx, src.Log.Objects, end.Epoch, end.History())
+	chains, err := chain.ListLatest(ctx, src.Log.Objects, end.Epoch)
 	if err != nil {
 		return Plan{}, err
 	}
+	if latest, err := p.fixedIn(ctx, src, chains, end); err == nil {
+		return latest, nil
+	}
+	if chains, err = chain.ListWith(ctx, src.Log.Objects, end.Epoch, end.History()); err != nil {
+		return Plan{}, err
+	}
+	return p.fixedIn(ctx, src, chains, end)
+}
+
+func (p Plan) fixedIn(ctx context.Context, src Source, chains []chain.Chain, end cluster.LogEnd) (_ Plan, err error) {
 	i := slices.IndexFunc(chains, func(c chain.Chain) bool { return c.Number == end.Chain })
 	if i < 0 {
 		return Plan{}, fmt.Errorf("chain %d of epoch %d: %w: it is missing", end.Chain, end.Epoch, backup.ErrDamaged)
 	}
-	p.From, err = from(ctx, src.Log, chains[i], b.Index)
+	p.From, err = from(ctx, src.Log, chains[i], p.Base.Index)
 	if errors.Is(err, chain.ErrNone) {
 		err = chain.ErrNone // damage beside it lays no blame on the charter
 	}
 	if err != nil {
-		return Plan{}, fmt.Errorf("finding the log after %s: %w", b.Key, err)
+		return Plan{}, fmt.Errorf("finding the log after %s: %w", p.Base.Key, err)
 	}
 	needed := chains[i].Between(p.From.Number+1, end.Number)
 	p.Segments, p.Bytes = needed.Len(), needed.Size()

@@ -15,11 +15,10 @@ import (
 // but an operator gives up what lies between. One bad segment at the very end may have been
 // cut when it was written, and everything ended: then it was never stored.
 func Reached(ctx context.Context, src Source, b cluster.Backup, why string) (cluster.Stored, error) {
-	chains, err := chain.List(ctx, src.Log.Objects, 0)
-	if err != nil {
-		return cluster.Stored{}, err
+	last, unreadable, err := lastReadable(ctx, src.Log, chain.ListLatest)
+	if err == nil && unreadable > 0 && last.Number == 0 {
+		last, unreadable, err = lastReadable(ctx, src.Log, chain.List)
 	}
-	last, unreadable, err := lastReadable(ctx, src.Log, chains)
 	far := b.Stored().Farther(last.Stored())
 	if why != "" && unreadable > 1 { // each held an entry at least
 		far.Index++
@@ -27,9 +26,15 @@ func Reached(ctx context.Context, src Source, b cluster.Backup, why string) (clu
 	return far, err
 }
 
+type lister func(context.Context, chain.Objects, cluster.Epoch) ([]chain.Chain, error)
+
 // lastReadable is the end of the last segment that can be read, whatever is damaged or
 // missing before it, and how many behind it cannot.
-func lastReadable(ctx context.Context, log chain.Reader, chains []chain.Chain) (end cluster.LogEnd, unreadable int, err error) {
+func lastReadable(ctx context.Context, log chain.Reader, list lister) (end cluster.LogEnd, unreadable int, err error) {
+	chains, err := list(ctx, log.Objects, 0)
+	if err != nil {
+		return end, 0, err
+	}
 	for _, c := range slices.Backward(chains) {
 		for n := range c.Backward() {
 			if _, end, err = log.Header(ctx, c.Epoch, c.Number, n); !lacks(err) {
