@@ -68,7 +68,7 @@ func BenchmarkWeek(b *testing.B) {
 
 func newWeek(b *testing.B) *week {
 	began := time.Now()
-	built, err := weekstore.Build(b.Context(), cmp.Or(os.Getenv("QUORATE_BENCH_WEEK"), b.TempDir()), setting(b, "QUORATE_BENCH_WHOLE", 0) == 1,
+	built, err := weekstore.Build(b.Context(), cmp.Or(os.Getenv("QUORATE_BENCH_WEEK"), b.TempDir()), weekstore.Shape{Hours: weekstore.Hours, Spacing: 1, Whole: setting(b, "QUORATE_BENCH_WHOLE", 0) == 1},
 		func(text string) { fmt.Fprintln(os.Stderr, text) })
 	must(b, err)
 	fmt.Fprintf(os.Stderr, "the week is ready after %s\n", time.Since(began).Round(time.Second))

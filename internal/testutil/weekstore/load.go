@@ -40,6 +40,7 @@ type request struct {
 // load is the cluster's writes, and the database that they leave. It is the same in every run.
 type load struct {
 	random              *rand.Rand
+	idle                int // further objects, which were written first and never change
 	index               uint64
 	revision, compacted int64
 	current             [objects]record // version 0: the object does not exist
@@ -47,8 +48,8 @@ type load struct {
 	pending             []request       // for the next segment
 }
 
-func newLoad() *load {
-	l := &load{random: rand.New(rand.NewPCG(1, 1)), index: 10, revision: 1}
+func newLoad(idle int) *load {
+	l := &load{random: rand.New(rand.NewPCG(1, 1)), idle: idle, index: 10 + uint64(idle), revision: 1 + int64(idle)}
 	for object := range objects {
 		l.put(object, time.Time{})
 	}

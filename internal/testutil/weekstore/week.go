@@ -24,7 +24,7 @@ import (
 const (
 	// Cluster is the name of the cluster.
 	Cluster = "test"
-	// Hours is the number of whole hours in a new week. Half an hour of log follows them.
+	// Hours is the Shape.Hours of a week.
 	Hours = 7*24 - 1
 
 	// EarlyDeletion is when the namespace team-0 begins to terminate, as the time since Began.
@@ -33,19 +33,30 @@ const (
 	// LateDeletion is the same for team-1, five days before the end.
 	LateDeletion = 47*time.Hour + 55*time.Minute
 
-	// firstLoose is the first hour that is not packed. An agent packs after each restore test.
-	firstLoose = Hours - 5
+	// looseHours are the last ones, which are not packed. An agent packs after each restore test.
+	looseHours = 5
 	// keptFor is the age at which a week is built anew, and not continued.
 	keptFor = 6 * time.Hour
 )
 
+// Shape says what a store holds.
+type Shape struct {
+	// Hours is the number of whole hours. Half an hour of log follows them.
+	Hours int
+	// Spacing is the hours between two snapshots.
+	Spacing int
+	// Whole says that every hour is busy.
+	Whole bool
+	// Idle is the number of further objects, which never change.
+	Idle int
+}
+
 // Week is a store on disk.
 type Week struct {
+	Shape
 	Dir   string `json:"-"`
 	Began time.Time
 	End   cluster.LogEnd
-	// Whole says that every hour is busy.
-	Whole bool
 	// HourBytes is the stored size of a busy hour's log.
 	HourBytes int64
 }
@@ -67,18 +78,19 @@ func (w *Week) Sealer() (*seal.Sealer, error) {
 
 // Build makes a week in dir that ends now. It continues a recent one that it finds there.
 // say hears of each day that is written.
-func Build(ctx context.Context, dir string, whole bool, say func(text string)) (*Week, error) {
+func Build(ctx context.Context, dir string, shape Shape, say func(text string)) (*Week, error) {
 	w := &Week{Dir: dir}
 	state, err := os.ReadFile(w.stateFile())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	isUsable := json.Unmarshal(state, w) == nil && w.Whole == whole && time.Since(w.Began) < Hours*time.Hour+keptFor
+	length := time.Duration(shape.Hours) * time.Hour
+	isUsable := json.Unmarshal(state, w) == nil && w.Shape == shape && time.Since(w.Began) < length+keptFor
 	if err := os.RemoveAll(w.stateFile()); err != nil { // an interrupted run leaves nothing usable
 		return nil, err
 	}
 	if !isUsable {
-		w = &Week{Dir: dir, Whole: whole, Began: time.Now().Add(-Hours*time.Hour - 30*time.Minute).UTC().Truncate(time.Second)}
+		w = &Week{Dir: dir, Shape: shape, Began: time.Now().Add(-length - 30*time.Minute).UTC().Truncate(time.Second)}
 		if err := errors.Join(os.RemoveAll(w.StoreDir()), os.RemoveAll(w.KeyDir()), seal.Generate(w.KeyDir())); err != nil {
 			return nil, err
 		}
@@ -95,5 +107,7 @@ func Build(ctx context.Context, dir string, whole bool, say func(text string)) (
 // isBusy is true of the hours around both deletions, and of the unpacked ones.
 func (w *Week) isBusy(hour int) bool {
 	late := int(LateDeletion / time.Hour)
-	return w.Whole || hour <= 1 || hour == late || hour == late+1 || hour >= firstLoose
+	return w.Whole || hour <= 1 || hour == late || hour == late+1 || w.isLoose(hour)
 }
+
+func (w *Week) isLoose(hour int) bool { return hour >= w.Hours-looseHours }

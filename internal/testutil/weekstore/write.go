@@ -46,7 +46,7 @@ func (w *Week) writeUntil(ctx context.Context, end time.Time, say func(string)) 
 	if err != nil {
 		return err
 	}
-	out := &writer{Week: w, load: newLoad()}
+	out := &writer{Week: w, load: newLoad(w.Idle)}
 	out.codec = chain.NewCodec(keys)
 	if out.store, err = store.Open(ctx, "file://"+w.StoreDir()+"?create_dir=true", Cluster); err != nil {
 		return err
@@ -63,14 +63,14 @@ func (w *Week) writeUntil(ctx context.Context, end time.Time, say func(string)) 
 	for hour := 0; err == nil && w.End.At.Add(busyInterval).Before(end); hour++ {
 		stored := w.End.Number
 		err = errors.Join(out.writeHour(hour, end), ctx.Err())
-		if next := w.Began.Add(time.Duration(hour+1) * time.Hour); w.End.Number > stored && w.End.At.Equal(next) {
+		if next := w.Began.Add(time.Duration(hour+1) * time.Hour); w.End.Number > stored && w.End.At.Equal(next) && (hour+1)%w.Spacing == 0 {
 			m := out.member()
 			snapshots.Go(func() error {
 				_, err := out.snapshot(ctx, m, next)
 				return err
 			})
 			if (hour+1)%24 == 0 {
-				say(fmt.Sprintf("day %d of 7 is written", (hour+1)/24))
+				say(fmt.Sprintf("day %d is written", (hour+1)/24))
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (w *writer) writeHour(hour int, end time.Time) error {
 			continue
 		}
 		object, err := w.segment(now)
-		if err == nil && hour >= firstLoose {
+		if err == nil && w.isLoose(hour) {
 			err = w.put(chain.Key(1, 1, w.End.Number), object)
 		} else {
 			w.pack, w.sizes = append(w.pack, object...), append(w.sizes, uint32(len(object)))
