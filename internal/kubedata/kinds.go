@@ -142,6 +142,9 @@ func (c Catalog) add(path string, k Kind) {
 	c.Kinds[path], c.Paths[k.Kind+"."+k.Group] = k, path
 }
 
+// learnsFrom reports that read would learn a kind from that object.
+func (c Catalog) learnsFrom(n Name) bool { return n.Path == definitions || c.Kinds[n.Path].Kind == "" }
+
 // read returns an object's header. It learns the object's kind, and the kind that a CRD defines.
 func (c Catalog) read(n Name, value []byte) header {
 	h := headerOf(value)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize/english"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -73,21 +74,30 @@ func ReadUnderWay(at cluster.Point, keys *keytable.Table) (*UnderWay, error) {
 	u := &UnderWay{deletions: deletions{Catalog: newCatalog(prefixIn(keys)), of: map[Name][]*deletion{}, replacedPods: map[types.UID]bool{}}, at: at}
 	headers := map[Name]header{}
 	err := keys.Scan(func(key string, value []byte) {
-		if n, isObject := u.parse(key); isObject {
-			headers[n] = u.read(n, value)
+		n, isObject := u.parse(key)
+		if isObject && (isTerminating(value) || len(quickOwners(value)) > 0 || u.learnsFrom(n)) {
+			if h := u.read(n, value); !isMadeAgain(n, h) {
+				headers[n] = h
+			}
 		}
 	})
+	owners := map[Name]header{}
+	isThere := func(owner Name, ref metav1.OwnerReference) bool {
+		if _, isRead := owners[owner]; !isRead {
+			for kv, unread := range keys.Keys(keytable.Key(u.key(owner))) {
+				owners[owner], err = headerOf(kv.GetValue()), cmp.Or(err, unread)
+			}
+		}
+		return owners[owner].is(ref)
+	}
 	for _, n := range slices.SortedFunc(maps.Keys(headers), Name.compare) {
 		h := headers[n]
-		if isMadeAgain(n, h) {
-			continue
-		}
 		if h.Terminating != nil {
 			u.doomed = append(u.doomed, doomed{n, &deletion{Name: n, header: h}})
 		}
 		var gone []doomed
 		for _, ref := range h.Owners {
-			if owner := u.owner(n, ref); owner.Path != "" && !headers[owner].is(ref) {
+			if owner := u.owner(n, ref); owner.Path != "" && !isThere(owner, ref) {
 				gone = append(gone, doomed{n, &deletion{Name: owner, header: header{UID: ref.UID}}})
 			}
 		}

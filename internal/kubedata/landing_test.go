@@ -97,3 +97,21 @@ func TestUnderWay(t *testing.T) {
 		})
 	}
 }
+
+// Most objects have no owner and are not terminating. Reading a state does not decode those.
+func TestUnderWayDecodesFewObjects(t *testing.T) {
+	const objects, allowed = 2000, 8
+	r := newRig(t)
+	r.put("namespaces/shop")
+	for i := range objects {
+		r.put(fmt.Sprint("configmaps/shop/", i))
+	}
+	keys := r.replay(len(r.log), nil)
+	allocations := testing.AllocsPerRun(1, func() {
+		_, err := ReadUnderWay(r.now(), keys)
+		r.must(err)
+	})
+	if each := allocations / objects; each > allowed {
+		t.Errorf("%.0f allocations for each object, want at most %d", each, allowed)
+	}
+}

@@ -141,7 +141,7 @@ func (c *Job) examineState(ctx context.Context, st *archive.Archive, stored repl
 	if err != nil {
 		return err
 	}
-	deletions, nodes := files.readKubernetes(ctx, st, stored, os.TempDir(), to.Warnings)
+	deletions, nodes := files.readKubernetes(ctx, st, stored, nil, os.TempDir(), to.Warnings)
 	if c.From == "" { // otherwise they may have ended in writes that the store lacks
 		r.Warnings = append(r.Warnings, deletions...)
 	} else if stored.End() > c.from.Index {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -24,11 +25,11 @@ import (
 // KubernetesWarnings returns what Kubernetes will delete again after a restore of the plan, and which
 // nodes will stay away. It uses temporary files in dir. A failure is a warning too, because it must not stop a restore.
 func KubernetesWarnings(ctx context.Context, st *archive.Archive, p replay.Plan, dir string, progress io.Writer) (deletions, nodes []string) {
-	return new(savedFiles).readKubernetes(ctx, st, p, dir, progress)
+	return new(savedFiles).readKubernetes(ctx, st, p, nil, dir, progress)
 }
 
-// readKubernetes is KubernetesWarnings, and has s read the same state.
-func (s *savedFiles) readKubernetes(ctx context.Context, st *archive.Archive, p replay.Plan, dir string, progress io.Writer) (deletions, nodes []string) {
+// readKubernetes is KubernetesWarnings, and has s read the same state. If the plan is built, it reads that result.
+func (s *savedFiles) readKubernetes(ctx context.Context, st *archive.Archive, p replay.Plan, built *Result, dir string, progress io.Writer) (deletions, nodes []string) {
 	if p.Base.Key == "" || !s.hasControlPlane() && !isOfKubernetes(ctx, st, p) {
 		return nil, nil
 	}
@@ -39,12 +40,22 @@ func (s *savedFiles) readKubernetes(ctx context.Context, st *archive.Archive, p 
 	}
 	var underWay *kubedata.UnderWay
 	var restored []string
-	cut, _ := replay.ParseCut(FixedPoint(p)) // which is valid
-	err := r.Read(ctx, cut, func(at cluster.Point, keys *keytable.Table) (err error) {
+	examine := func(at cluster.Point, keys *keytable.Table) (err error) {
 		restored = kubedata.Nodes(keys)
 		underWay, err = kubedata.ReadUnderWay(at, keys)
 		return errors.Join(err, s.readState(at, keys))
-	})
+	}
+	laterNodes := sync.OnceValues(func() ([]string, error) { return lastNodes(ctx, st, r, p) })
+	var err error
+	if built == nil {
+		cut, _ := replay.ParseCut(FixedPoint(p)) // which is valid
+		err = r.Read(ctx, cut, examine)
+	} else {
+		var both sync.WaitGroup
+		both.Go(func() { err = built.read(ctx, examine) })
+		_, _ = laterNodes() // which keeps its result
+		both.Wait()
+	}
 	if s.unread = err; err != nil {
 		return failed("for terminating objects and for nodes that joined later", err), nil
 	}
@@ -52,7 +63,7 @@ func (s *savedFiles) readKubernetes(ctx context.Context, st *archive.Archive, p 
 	if deletions = underWay.Warnings(); err != nil {
 		deletions = append(deletions, failed("when those deletions began", err)...)
 	}
-	later, err := lastNodes(ctx, st, r, p)
+	later, err := laterNodes()
 	if missing := slice.Without(later, restored); len(missing) > 0 {
 		nodes = []string{"this state lacks the nodes that joined later: " + strings.Join(missing, ", ") + ". Once the control plane runs, restart the kubelet on each, " +
 			"such as with `sudo systemctl restart kubelet`, so that it registers again. Then set the labels and taints that you had added"}
@@ -93,9 +104,9 @@ func isOfKubernetes(ctx context.Context, st *archive.Archive, p replay.Plan) boo
 	return kubedata.Recognizes(backup.Head(ctx, st.Sealed, p.Base, sampledBytes))
 }
 
-// warnOfKubernetes is for a restore that asks no question.
-func warnOfKubernetes(ctx context.Context, st *archive.Archive, p replay.Plan, to io.Writer) {
-	deletions, nodes := KubernetesWarnings(ctx, st, p, os.TempDir(), to)
+// warnOfKubernetes is for a restore that asks no question. A dry run has built nothing.
+func warnOfKubernetes(ctx context.Context, st *archive.Archive, p replay.Plan, built *Result, to io.Writer) {
+	deletions, nodes := new(savedFiles).readKubernetes(ctx, st, p, built, os.TempDir(), to)
 	for _, text := range append(deletions, nodes...) {
 		fmt.Fprintln(to, "WARNING:", text)
 	}

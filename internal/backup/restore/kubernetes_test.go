@@ -124,11 +124,15 @@ func (m *model) expect() expectation {
 }
 
 // preview returns the warnings of a dry run.
-func preview(t *testing.T, store, at string) string {
+func preview(t *testing.T, store, at string) string { return warningsOf(t, store, at, "") }
+
+// warningsOf restores to a directory. Without one it is a dry run.
+func warningsOf(t *testing.T, store, at, to string) string {
 	t.Helper()
 	var warnings strings.Builder
-	job := Job{Stored: config.Stored{Place: config.Place{Store: "file://" + store, Cluster: "test"}}, Etcd: "built-in", InitialCluster: "a=http://localhost:2380", At: &at, DryRun: true}
-	must(t, job.Run(t.Context(), Output{Warnings: &warnings, Planned: func(Rehearsal) error { return nil }}))
+	job := Job{Stored: config.Stored{Place: config.Place{Store: "file://" + store, Cluster: "test"}}, Etcd: "built-in", InitialCluster: "a=http://localhost:2380",
+		At: &at, To: to, DryRun: to == "", Bump: DefaultBump}
+	must(t, job.Run(t.Context(), Output{Warnings: &warnings, Planned: func(Rehearsal) error { return nil }, Built: func(Result) error { return nil }}))
 	return warnings.String()
 }
 
@@ -158,6 +162,12 @@ func TestPreviewOfKubernetes(t *testing.T) {
 			store := storefixture.WriteRequests(t, m.requests)
 			for revision := int64(15 + seed%3); revision <= lastRevision; revision += 3 {
 				said, want := preview(t, store, fmt.Sprint(revision)), wanted[revision]
+				if revision%5 == 0 {
+					warnings := regexp.MustCompile(`WARNING.*`)
+					if real := warningsOf(t, store, fmt.Sprint(revision), t.TempDir()); !slices.Equal(warnings.FindAllString(real, -1), warnings.FindAllString(said, -1)) {
+						t.Errorf("at %d the restore says:\n%s\nbut its preview:\n%s", revision, real, said)
+					}
+				}
 				causes := map[string]int64{}
 				for _, named := range regexp.MustCompile(`--at history=1/0@(\d+), just before the deletion of (.*)`).FindAllStringSubmatch(said, -1) {
 					var before int64
@@ -189,5 +199,17 @@ func TestPreviewOfOtherData(t *testing.T) {
 	}
 	if said := preview(t, kubernetes, "40"); !strings.Contains(said, "could not check") {
 		t.Errorf("no warning: %q", said)
+	}
+}
+
+// TestRestoreOfKubernetesReplaysOnce: the warnings come from the restored database. A second download and
+// replay would fail for want of a temporary directory.
+func TestRestoreOfKubernetesReplaysOnce(t *testing.T) {
+	m := &model{prefix: "/registry", requests: map[int64]*pb.InternalRaftRequest{}, revision: 1}
+	m.create("Namespace", "", nil)
+	store, to := storefixture.WriteRequests(t, m.requests), t.TempDir()
+	t.Setenv("TMPDIR", path.Join(t.TempDir(), "missing"))
+	if said := warningsOf(t, store, "40", to); strings.Contains(said, "could not check for terminating objects") {
+		t.Error(said)
 	}
 }

@@ -145,7 +145,7 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	if c.DryRun {
 		planned := to.Planned
 		to.Planned = func(dry Rehearsal) error {
-			defer warnOfKubernetes(ctx, st, dry.Plan, to.Warnings)
+			defer warnOfKubernetes(ctx, st, dry.Plan, nil, to.Warnings)
 			return planned(dry)
 		}
 		return c.rehearse(ctx, st, to)
@@ -160,7 +160,7 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	if done.Plan.Base.BackupOnly {
 		done.Voters = voting(c.since.stored.list.Members)
 	}
-	warnOfKubernetes(ctx, st, done.Plan, to.Warnings)
+	warnOfKubernetes(ctx, st, done.Plan, &done, to.Warnings)
 	return to.Built(done)
 }
 

@@ -1,14 +1,19 @@
 package restore
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
 // Result is what a restore says at its end.
@@ -24,6 +29,20 @@ type Result struct {
 	IsRepeat bool `json:"-"`
 	// Voters are those of the cluster that was backed up with --backup-only, if they are known.
 	Voters []cluster.Member `json:"-"`
+}
+
+// read calls use with the restored keys, and with their point before the bump.
+func (r *Result) read(ctx context.Context, use func(cluster.Point, *keytable.Table) error) error {
+	db, err := os.Open(datadir.ToBackendFileName(r.Dirs[0]))
+	if err != nil {
+		return err
+	}
+	keys, err := keytable.Load(db, os.TempDir(), nil, func(int64) error { return context.Cause(ctx) })
+	if err != nil {
+		return err
+	}
+	defer keys.Close()
+	return use(cluster.Point{Epoch: r.Plan.Base.Epoch, History: r.Plan.Base.History, Revision: r.Revision, Time: r.AsOf.UTC()}, keys)
 }
 
 // progressTo says how far a restore is, every few seconds.
