@@ -48,24 +48,27 @@ type keys interface {
 
 // Applier brings one database forward. It is for one goroutine.
 type Applier struct {
-	be     backend.Backend
-	lessor lease.Lessor
-	kv     keys
-	auth   auth.AuthStore
-	ci     cindex.ConsistentIndexer
-	apply  apply.UberApplier
-	lg     *zap.Logger
-	index  uint64
-	opts   apply.ApplierOptions
+	be      backend.Backend
+	lessor  lease.Lessor
+	kv      keys
+	auth    auth.AuthStore
+	ci      cindex.ConsistentIndexer
+	apply   apply.UberApplier
+	lg      *zap.Logger
+	index   uint64
+	opts    apply.ApplierOptions
+	written int64 // bytes of the entries so far
 }
 
 // Open opens a member's database that nobody else uses, without making its
 // changes durable before Close: a crash leaves a file to throw away. Where the disk
 // takes no more, the process ends (givesUp).
 func Open(db string) (*Applier, error) {
-	return openWith(db, func(a *Applier) keys {
-		return mvcc.NewStore(a.lg, a.be, a.lessor, mvcc.StoreConfig{CompactionBatchLimit: batch, CompactionSleepInterval: time.Nanosecond})
-	})
+	return openWith(db, func(a *Applier) keys { return &deferring{keys: etcdStore(a), a: a} })
+}
+
+func etcdStore(a *Applier) keys {
+	return mvcc.NewStore(a.lg, a.be, a.lessor, mvcc.StoreConfig{CompactionBatchLimit: batch, CompactionSleepInterval: time.Nanosecond})
 }
 
 // openWith is Open with the key store that newKeys makes.
@@ -184,7 +187,7 @@ func (a *Applier) applyEntry(e *raftpb.Entry, do func(*pb.InternalRaftRequest)) 
 	if err != nil {
 		return fmt.Errorf("applying entry %d: %w", e.GetIndex(), err)
 	}
-	a.index = e.GetIndex()
+	a.index, a.written = e.GetIndex(), a.written+int64(len(e.GetData()))
 	return nil
 }
 
@@ -197,7 +200,7 @@ func (a *Applier) Hash(revision int64) (hash uint32, compacted int64, err error)
 // Close writes all of it to the file, which is not synced.
 func (a *Applier) Close() error {
 	return guarded(func() error {
-		a.kv.Close() // a compaction that is under way goes on at etcd's start
+		a.kv.Close()
 		a.lessor.Stop()
 		return errors.Join(a.auth.Close(), a.be.Close())
 	})
