@@ -19,7 +19,7 @@ var spacings = []time.Duration{time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time
 
 const (
 	noSpacing = time.Duration(math.MaxInt64)
-	// snapshotShare is how many times the log's space the window's snapshots may take.
+	// snapshotShare is how many times the log's space the snapshots may take that only shorten a replay.
 	snapshotShare = 2
 )
 
@@ -97,15 +97,17 @@ func isMilestone(within []cluster.Backup, i int, window time.Duration) bool {
 // close together as their share of the space allows.
 func windowNeeds(in Inventory, window time.Duration) []cluster.Backup {
 	within := inWindow(in, window)
+	fewest := spacedBy(noSpacing, within, in, window)
+	share := storedBytes(fewest) + snapshotShare*logBytes(in.Chains)
 	for _, spacing := range spacings {
 		if spacing < in.Spacing {
 			continue
 		}
-		if needed := spacedBy(spacing, within, in, window); storedBytes(needed) < snapshotShare*logBytes(in.Chains) {
+		if needed := spacedBy(spacing, within, in, window); storedBytes(needed) < share {
 			return needed
 		}
 	}
-	return spacedBy(noSpacing, within, in, window)
+	return fewest
 }
 
 // spacedBy returns the snapshots that the window cannot do without, and those that keep the spacing.

@@ -27,14 +27,14 @@ func (a *ageing) runSized(d time.Duration, tenths int64) {
 
 func TestSnapshotSpacing(t *testing.T) { checkSnapshotSpacing(t) }
 
-// The snapshots take at most twice the log, and are as close together as that allows.
+// The snapshots beyond one a day take at most twice the log, and are as close together as that allows.
 func checkSnapshotSpacing(t failer) {
 	for _, row := range []struct {
 		tenths    int64
 		step, gap time.Duration
 	}{
 		{18, time.Hour, time.Hour}, {18, 61 * time.Minute, 61 * time.Minute}, {18, 30 * time.Minute, time.Hour},
-		{30, time.Hour, 2 * time.Hour}, {60, time.Hour, 4 * time.Hour}, {130, time.Hour, 8 * time.Hour}, {500, time.Hour, aDay},
+		{30, time.Hour, 2 * time.Hour}, {60, time.Hour, 4 * time.Hour}, {130, time.Hour, 8 * time.Hour}, {200, time.Hour, 8 * time.Hour}, {500, time.Hour, aDay},
 	} {
 		a := newAgeing()
 		a.step = row.step
@@ -45,7 +45,8 @@ func checkSnapshotSpacing(t failer) {
 			widest = max(widest, b.At.Sub(within[i].At))
 		}
 		needed := windowNeeds(a.Inventory, weekOfLog.Window)
-		isTooLarge := row.gap < aDay && storedBytes(needed) > 2*a.Chains[0].Size
+		const daily = 9 // a week touches eight days, and the snapshot before it stays
+		isTooLarge := row.gap < aDay && storedBytes(needed[daily:]) > 2*a.Chains[0].Size
 		if widest != row.gap || isTooLarge {
 			t.Errorf("%+v: %d snapshots, up to %s apart", row, len(needed), widest)
 		}

@@ -44,7 +44,7 @@ type cost struct {
 // QUORATE_BENCH_WEEK names a directory that keeps the week between runs. With QUORATE_BENCH_WHOLE=1 every hour is busy.
 func BenchmarkWeek(b *testing.B) {
 	b.Setenv("GOGC", "") // the commands inherit it
-	w := newWeek(b)
+	w := newWeek(b, "week", weekstore.Shape{Hours: weekstore.Hours, Spacing: 1, Whole: setting(b, "QUORATE_BENCH_WHOLE", 0) == 1})
 	const half, worst = 30 * time.Minute, time.Hour - time.Second
 
 	base := w.restore(half)
@@ -59,16 +59,30 @@ func BenchmarkWeek(b *testing.B) {
 	w.estimate("the worst point", worst, restore)
 	loose := w.snapshots[1].At.Sub(w.Began) + worst
 	w.estimate("an hour of unpacked log", loose, w.restore(loose))
-	w.sizes(restore.seconds)
+	w.sizes()
 
 	a := w.recover()
 	against("to undelete --at the worst point", w.undelete(a, "team-0", "--at", w.at(weekstore.EarlyDeletion-time.Second)), "<= 5")
 	against("to undelete by name after five days", w.undelete(a, "team-1"), "<= 10")
 }
 
-func newWeek(b *testing.B) *week {
+// BenchmarkLargeWeek restores the worst point of that load with a database of 2 GB. Its store has only the
+// longest stretch between two snapshots that retention keeps, and half an hour after it.
+func BenchmarkLargeWeek(b *testing.B) {
+	b.Setenv("GOGC", "")
+	const hours = 8
+	w := newWeek(b, "large", weekstore.Shape{Hours: hours, Spacing: hours, Whole: true, Idle: 1_440_000})
+	if kept := w.longestStretch(); kept != hours {
+		b.Errorf("retention keeps snapshots %.0f hours apart, so the worst point is not the one that is measured", kept)
+	}
+	base, worst := w.restore(time.Second), w.restore(hours*time.Hour-time.Second)
+	row(b, fmt.Sprintf("s to restore the worst point of 2 GB (%.0f MB), against the second after its snapshot (%.0f MB)", worst.mb, base.mb), "%.1f",
+		worst.seconds, base.seconds, worst.seconds/base.seconds, "<= 2")
+}
+
+func newWeek(b *testing.B, name string, shape weekstore.Shape) *week {
 	began := time.Now()
-	built, err := weekstore.Build(b.Context(), cmp.Or(os.Getenv("QUORATE_BENCH_WEEK"), b.TempDir()), weekstore.Shape{Hours: weekstore.Hours, Spacing: 1, Whole: setting(b, "QUORATE_BENCH_WHOLE", 0) == 1},
+	built, err := weekstore.Build(b.Context(), filepath.Join(cmp.Or(os.Getenv("QUORATE_BENCH_WEEK"), b.TempDir()), name), shape,
 		func(text string) { fmt.Fprintln(os.Stderr, text) })
 	must(b, err)
 	fmt.Fprintf(os.Stderr, "the week is ready after %s\n", time.Since(began).Round(time.Second))
@@ -106,30 +120,27 @@ func (w *week) estimate(what string, since time.Duration, real cost) {
 	row(w.b, "s that --dry-run estimates for "+what+", against the restore", "%.1f", dry.Expected.Seconds(), real.seconds, dry.Expected.Seconds()/real.seconds, "0.5 to 2")
 }
 
-// sizes reports what the store takes, and what retention makes of a larger database under the same load.
-func (w *week) sizes(secondsAnHour float64) {
+// sizes reports what the store takes.
+func (w *week) sizes() {
 	b, newest := w.b, w.snapshots[0]
 	row(b, fmt.Sprintf("MB for a day of snapshots of %.1f MB, against a day of log", float64(newest.StoredSize)/1e6), "%.0f",
 		24*float64(newest.StoredSize)/1e6, 24*float64(w.HourBytes)/1e6, float64(newest.StoredSize)/float64(w.HourBytes), "<= 2")
-	if hours := w.longestStretch(newest.Size); hours > 1 {
+	if hours := w.longestStretch(); hours > 1 {
 		b.Errorf("retention keeps snapshots %.0f hours apart, so the worst point is not the one that is measured", hours)
 	}
-	hours := w.longestStretch(2e9)
-	row(b, fmt.Sprintf("s, derived, to replay the %.0f hours between two kept snapshots of a 2 GB database", hours), "%.0f", hours*secondsAnHour, 0, hours, "-")
 }
 
-// longestStretch returns the most hours between the snapshots that plan.Expire keeps, if every hour
-// is busy and the database has that many bytes.
-func (w *week) longestStretch(size int64) (hours float64) {
+// longestStretch returns the most hours between the snapshots that plan.Expire keeps of a week in which every hour is busy.
+func (w *week) longestStretch() (hours float64) {
 	const entriesAnHour = 20 * 3600
-	in := plan.Inventory{Now: time.Now(), Snapshots: slices.Clone(w.snapshots)}
-	for i := range in.Snapshots {
-		s := &in.Snapshots[i]
-		s.Index = 1 + uint64(s.At.Sub(w.Began).Hours()*entriesAnHour)
-		s.Revision, s.StoredSize, s.Size = int64(s.Index), int64(float64(size)*float64(s.StoredSize)/float64(s.Size)), size
+	in := plan.Inventory{Now: time.Now()}
+	for hour := range weekstore.Hours + 1 {
+		s := w.snapshots[0]
+		s.Key, s.At = fmt.Sprintf("%03d", hour), in.Now.Add(time.Duration(hour-weekstore.Hours)*time.Hour)
+		s.Index, s.Revision = uint64(1+hour*entriesAnHour), int64(1+hour*entriesAnHour)
+		in.Snapshots = append(in.Snapshots, s)
 	}
-	logHours := w.End.At.Sub(w.Began).Hours()
-	in.Chains = []plan.StoredChain{{Epoch: 1, Number: 1, First: 2, Last: uint64(logHours * entriesAnHour), Size: int64(logHours * float64(w.HourBytes))}}
+	in.Chains = []plan.StoredChain{{Epoch: 1, Number: 1, First: 2, Last: weekstore.Hours * entriesAnHour, Size: weekstore.Hours * w.HourBytes}}
 	gone := plan.Expire(in, plan.Retention{Last: 10, Hourly: 24, Daily: 7, Weekly: 4, Window: 7 * 24 * time.Hour}).Snapshots
 	kept := slices.DeleteFunc(in.Snapshots, func(s cluster.Backup) bool { return slices.Contains(gone, s) })
 	for i := 1; i < len(kept); i++ {
