@@ -37,7 +37,7 @@ func (r *Result) read(ctx context.Context, use func(cluster.Point, *keytable.Tab
 	if err != nil {
 		return err
 	}
-	keys, err := keytable.Load(db, os.TempDir(), nil, func(int64) error { return context.Cause(ctx) })
+	keys, err := keytable.Load(db, r.Dirs[0], nil, func(int64) error { return context.Cause(ctx) })
 	if err != nil {
 		return err
 	}
