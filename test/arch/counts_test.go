@@ -14,7 +14,7 @@ func TestCounts(t *testing.T) {
 		what        string
 		got, pinned int
 	}{
-		{"decision codes", len(plan.Codes()), 358},
+		{"decision codes", len(plan.Codes()), 359},
 		{"excuses in test/agents", countExcuses(t), 36},
 	} {
 		if c.got != c.pinned {
