@@ -53,7 +53,7 @@ var ballast []byte
 // table, which Go would otherwise allow to double. With a small table, Go would then collect
 // every few segments. The ballast counts as heap, but is never touched and so takes no memory.
 func SaveMemory() {
-	if os.Getenv("GOGC") == "" {
+	if os.Getenv("GOGC") == "" && ballast == nil {
 		ballast = make([]byte, 64<<20)
 		debug.SetGCPercent(30)
 	}
