@@ -56,7 +56,10 @@ func TestSlowDiskIsSaidOnce(t *testing.T) {
 		o := plan.Observation{Now: began.Add(time.Duration(i) * time.Second), Process: plan.Process{Running: true}}
 		o.Etcd = cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1})
 		o.Self.PeerURL = "http://a:2380"
-		o.Members = cluster.Known([]cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{o.Self.PeerURL}}})
+		o.Members = cluster.Known([]cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{o.Self.PeerURL}}, {ID: 2, Name: "b", PeerURLs: []string{"http://b:2380"}}})
+		faster := cluster.EtcdState{Running: true, Healthy: true, Leader: 1, MemberID: 2}
+		o.Reports = []cluster.Report{{Name: "b", PeerURL: "http://b:2380", Etcd: faster, Care: cluster.Care{Fsync: time.Millisecond}}}
+		o.Probes = map[cluster.MemberID]plan.Probe{2: {State: faster, Healthy: true}}
 		o.Disk = cluster.Disk{State: cluster.DiskData, MemberID: 1, Stamp: &cluster.Stamp{Epoch: 1}}
 		o.Ledger.Lock, o.Ledger.Roll = cluster.Absent[cluster.Lock](), cluster.Absent[cluster.Roll]()
 		o.Care.Own.Slow, o.Care.Own.Fsync, o.Care.Unburdened = true, took, o.Now

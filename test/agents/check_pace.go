@@ -141,3 +141,20 @@ func (w *world) misnamed(voters []*machine) string {
 		return ""
 	})
 }
+
+// leader returns the machine that leads in the newest term.
+func (w *world) leader() *machine {
+	m, _ := w.leaderAndTerm()
+	return m
+}
+
+func (w *world) leaderAndTerm() (leader *machine, term uint64) {
+	w.with(func() {
+		for _, m := range w.machines {
+			if s := m.etcd; s.runs() && s.leader == s.id && s.raft.BasicStatus().GetTerm() > term {
+				leader, term = m, s.raft.BasicStatus().GetTerm()
+			}
+		}
+	})
+	return leader, term
+}

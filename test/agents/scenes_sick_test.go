@@ -155,23 +155,6 @@ func dropsLarge(w *world, ms []*machine) {
 	w.expect(!ready && s.Tolerance == len(ms)/2-1, "the old leader not to count: ready %t, can lose %d", ready, s.Tolerance)
 }
 
-// leader returns the machine that leads in the newest term.
-func (w *world) leader() *machine {
-	m, _ := w.leaderAndTerm()
-	return m
-}
-
-func (w *world) leaderAndTerm() (leader *machine, term uint64) {
-	w.with(func() {
-		for _, m := range w.machines {
-			if s := m.etcd; s.runs() && s.leader == s.id && s.raft.BasicStatus().GetTerm() > term {
-				leader, term = m, s.raft.BasicStatus().GetTerm()
-			}
-		}
-	})
-	return leader, term
-}
-
 // keepsLeader requires that the time passes without an election.
 func (w *world) keepsLeader(d time.Duration) {
 	w.await(5*time.Second, "a leader", func() bool { return w.leader() != nil })

@@ -50,7 +50,7 @@ type sizeAt struct {
 }
 
 func withCrowded(t *testing.T, isBucket bool, test func(*testing.T, *crowded)) {
-	withCrowdedOf(t, 14<<10, isBucket, test)
+	withCrowdedOf(t, 24<<10, isBucket, test)
 }
 
 func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*testing.T, *crowded)) {

@@ -92,14 +92,14 @@ type withNoise struct {
 }
 
 func (m withNoise) Snapshot(context.Context) (io.ReadCloser, error) {
-	db := make([]byte, 16<<10)
+	db := make([]byte, 32<<10)
 	rand.NewChaCha8([32]byte{}).Read(db[:m.bytes])
 	sum := sha256.Sum256(db)
 	return io.NopCloser(bytes.NewReader(append(db, sum[:]...))), nil
 }
 
 // withTenDays has snapshots so large that the window keeps one a day.
-func withTenDays(t *testing.T, test func(*testing.T, tenDays)) { withTenDaysOf(t, 14<<10, test) }
+func withTenDays(t *testing.T, test func(*testing.T, tenDays)) { withTenDaysOf(t, 24<<10, test) }
 
 func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDays)) {
 	synctest.Test(t, func(t *testing.T) {
