@@ -133,9 +133,15 @@ func (t *commandTimer) recover() {
 	})
 	r.voters(5*time.Minute, "a")
 	r.ships(5*time.Minute, t.agent)
-	client := r.client("a")
-	r.put(client, "k", "shipped by the agent")
-	r.awaitShipped(client, "--backup-key-dir", t.keys())
+	put, err := r.client("a").Put(t.b.Context(), "k", "shipped by the agent")
+	must(t.b, err)
+	r.eventually(time.Minute, "the put is stored", func() error { // awaitShipped would read the whole database
+		report, err := t.agent.report()
+		if err == nil && (report.Log == nil || report.Log.End.Revision < put.Header.Revision) {
+			err = fmt.Errorf("the log is %+v", report.Log)
+		}
+		return err
+	})
 }
 
 // page asks what a browser asks, until the page shows the snapshots.
