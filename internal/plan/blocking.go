@@ -55,7 +55,7 @@ func (s standing) longestBlocked(o Observation, h house) (age time.Duration, fou
 
 // makesWay reports that a learner has blocked for --learner-patience, and keeps a better machine out.
 func (s standing) makesWay(o Observation, h house) bool {
-	if s.probe.Blocking < max(o.Settings.LearnerPatience, 2*measureLimit) {
+	if s.probe.Blocking < max(o.Settings.LearnerPatience, 2*measuredFor(o)) {
 		return false
 	}
 	h.learners = nil

@@ -20,6 +20,8 @@ const (
 	SlowFsync = time.Second
 	// measureLimit is how long a promotion waits for a test fsync. One that hangs is reported sooner.
 	measureLimit = 6 * time.Second
+	// compareLimit is that wait beside a slow voter. A starved learner passes a few probes by chance.
+	compareLimit = 20 * time.Second
 )
 
 // isLate reports that requests could time out if the quorum needed this member.
@@ -107,11 +109,19 @@ func (s standing) neededIfLate(o Observation, h house) []cluster.Member {
 
 // isUnmeasured reports that the quorum would need this learner, and that its first test fsync is still
 // under way. A voter whose fsyncs outlast the election timeout would cost the leader its quorum.
-// Beside a slow voter the learner is measured for all of measureLimit, to compare the two.
+// Beside a slow voter the learner is measured for all of compareLimit, to compare the two.
 func (s standing) isUnmeasured(o Observation, h house) bool {
 	r, responds := o.reportOf(s.Member)
-	awaited := responds && (r.Care.Fsync == 0 || len(slowPaces(o)) > 0) && s.probe.Blocking < measureLimit
+	awaited := responds && (r.Care.Fsync == 0 || len(slowPaces(o)) > 0) && s.probe.Blocking < measuredFor(o)
 	return awaited && len(s.neededIfLate(o, h)) > 0
+}
+
+// measuredFor is the longest that a promotion waits for measurements.
+func measuredFor(o Observation) time.Duration {
+	if len(slowPaces(o)) > 0 {
+		return compareLimit
+	}
+	return measureLimit
 }
 
 // confirmedAge is the age of the member list that a restart relies on. A slow follower's own list is

@@ -134,12 +134,12 @@ func slowSpareRows() map[string]row {
 	const promotes, held, measures = "promote_learner: PromoteLearner{d}", "change_voter_slow", "learner_catching_up"
 	replacing := func(opts ...opt) Observation {
 		return see(peers("a", "b", "c", "d"), keeping(of(voters("a", "b", "c"), learner("d"))...), followA, measured,
-			answersLate("c"), blockedFor("c", leastBlocking), blockedFor("d", measureLimit), and(opts...))
+			answersLate("c"), blockedFor("c", leastBlocking), blockedFor("d", compareLimit), and(opts...))
 	}
 	slowDisk, starved := fsyncs("c", 600, 600), delayed("c", 200, "a", "b")
 	return map[string]row{
 		"a fast spare":          {replacing(slowDisk), promotes},
-		"it is measured first":  {replacing(slowDisk, blockedFor("d", measureLimit-1)), measures},
+		"it is measured first":  {replacing(slowDisk, blockedFor("d", compareLimit-1)), measures},
 		"its disk is as slow":   {replacing(slowDisk, fsyncs("d", 201, 201)), held},
 		"three times as fast":   {replacing(slowDisk, fsyncs("d", 200, 200)), promotes},
 		"it is as short of CPU": {replacing(starved, delayed("d", 200, "a", "b", "c")), held},
