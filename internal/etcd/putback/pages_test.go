@@ -38,8 +38,8 @@ func (c *counting) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeRespon
 	return page, nil
 }
 
-func (c *counting) read(in keytable.Range) (keys []string) {
-	for kv := range Read(context.Background(), c, in) {
+func (c *counting) read(in keytable.Range, stops ...string) (keys []string) {
+	for kv := range pages(context.Background(), c, in, &pb.RangeRequest{}, stops) {
 		keys = append(keys, string(kv.GetKey()))
 	}
 	return keys
@@ -52,8 +52,9 @@ func TestPagesHoldEachKeyOnce(t *testing.T) {
 		keys := slices.Compact(slices.Sorted(slices.Values(rapid.SliceOfN(text, 20, 200).Draw(t, "keys"))))
 		in := keytable.Range{From: text.Draw(t, "from"), To: rapid.SampledFrom([]string{"", "a", "a\xffb", "b\x00", "\xff\xff"}).Draw(t, "to")}
 		etcd := &counting{keys: keys, weight: 1 << 20, value: large[:pageBytes/rapid.IntRange(1, 5).Draw(t, "keys in a page")]}
-		want := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !in.Contains(key) })
-		if got := etcd.read(in); !slices.Equal(got, want) {
+		isOutside := func(key string) bool { return !in.Contains(key) }
+		stops := slices.DeleteFunc(slices.Sorted(slices.Values(rapid.SliceOfN(text, 0, 20).Draw(t, "stops"))), isOutside)
+		if got, want := etcd.read(in, stops...), slices.DeleteFunc(slices.Clone(keys), isOutside); !slices.Equal(got, want) {
 			t.Fatalf("read %q, want %q", got, want)
 		}
 	})
@@ -74,6 +75,21 @@ func TestPagesDoNotCountTheRestAgainAndAgain(t *testing.T) {
 		slices.Sort(etcd.keys)
 		if got := etcd.read(keytable.Prefix("k/")); !slices.Equal(got, etcd.keys) || etcd.walked > 20*keys || etcd.requests > keys/100 {
 			t.Errorf("%s: %d keys took %d requests, for which etcd walked each key %d times", name, len(got), etcd.requests, etcd.walked/keys)
+		}
+		etcd.requests, etcd.walked = 0, 0
+		var wanted []*mvccpb.KeyValue
+		for _, key := range etcd.keys {
+			if random.IntN(100) > 0 {
+				wanted = append(wanted, &mvccpb.KeyValue{Key: []byte(key)})
+			}
+		}
+		p, err := Prepare(t.Context(), etcd, Request{Prefix: "k/"}, stream(wanted), t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.Close()
+		if p.Unchanged != int64(len(wanted)) || p.Unchanged+p.Deleted != keys || etcd.walked > keys*11/10 || etcd.requests > keys/1000 {
+			t.Errorf("%s: a plan with %+v took %d requests, for which etcd walked %d keys", name, p.Counts, etcd.requests, etcd.walked)
 		}
 	}
 }

@@ -128,15 +128,21 @@ type Plan struct {
 func Growth(size int) int64 { return int64(size+64) * 3 / 2 }
 
 // Prepare plans the writes that make the live keys equal to wanted, which all begin with
-// q.Prefix. It keeps them in a temporary file in dir.
+// q.Prefix and are read twice. It keeps the writes in a temporary file in dir.
 func Prepare(ctx context.Context, etcd Etcd, q Request, wanted keyfile.Keys, dir string) (*Plan, error) {
+	wanted = renamed(wanted, q)
+	stops, err := stopsIn(wanted)
+	if err != nil {
+		return nil, err
+	}
+	live := pages(ctx, etcd, keytable.Prefix(q.Written()), &pb.RangeRequest{}, stops)
 	file, err := scratch.File(dir)
 	if err != nil {
 		return nil, err
 	}
 	p, leases := &Plan{writes: file, revisions: map[int64]bool{}}, leaseCache{etcd, map[int64]bool{0: true}}
 	err = keyfile.Write(file, func(yield func(*mvccpb.KeyValue, error) bool) {
-		for pair, err := range keyfile.Join(Read(ctx, etcd, keytable.Prefix(q.Written())), renamed(wanted, q)) {
+		for pair, err := range keyfile.Join(live, wanted) {
 			var w *write
 			if err == nil {
 				w, err = p.writeFor(ctx, pair, q, leases)
@@ -214,64 +220,6 @@ func renamed(keys keyfile.Keys, q Request) keyfile.Keys {
 			}
 			if !yield(kv, err) {
 				return
-			}
-		}
-	}
-}
-
-// A page of live keys holds about pageBytes, going by the largest value of the page before.
-const (
-	pageBytes = 4 << 20
-	firstPage = 8
-	mostPage  = 2000
-	// mostCounted is how many keys etcd counts in about the time of one request.
-	mostCounted = 10_000
-)
-
-// Read reads a range in pages. They need not be of one revision: each key has its own condition.
-func Read(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
-	return pages(ctx, etcd, in, &pb.RangeRequest{})
-}
-
-// ReadKeys is Read without the values.
-func ReadKeys(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
-	return pages(ctx, etcd, in, &pb.RangeRequest{KeysOnly: true})
-}
-
-// pages asks for one prefix at a time. For each page, etcd counts all keys up to the end of the
-// request, and its writes wait meanwhile. So a large prefix narrows to the one that a page's keys
-// share, and one that has been read widens by a byte.
-func pages(ctx context.Context, etcd Etcd, in keytable.Range, q *pb.RangeRequest) keyfile.Keys {
-	return func(yield func(*mvccpb.KeyValue, error) bool) {
-		q.Key, q.Limit = []byte(in.From), firstPage
-		for prefix := ""; ; {
-			end := keytable.Prefix(prefix).To
-			if end == "" || !in.Contains(end) {
-				end = in.To
-			}
-			q.RangeEnd = []byte(cmp.Or(end, "\x00"))
-			page, err := retry(ctx, func(ctx context.Context) (*pb.RangeResponse, error) { return etcd.Range(ctx, q) })
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			largest := 1
-			for _, kv := range page.Kvs {
-				q.Key, largest = []byte(string(kv.Key)+"\x00"), max(largest, len(kv.Value))
-				if !yield(kv, nil) {
-					return
-				}
-			}
-			if len(page.Kvs) > 0 {
-				q.Limit = max(1, min(4*q.Limit, mostPage, int64(pageBytes/largest)))
-			}
-			switch {
-			case !page.More && end == in.To:
-				return
-			case !page.More:
-				q.Key, prefix = []byte(end), prefix[:len(prefix)-1]
-			case page.Count > mostCounted:
-				prefix = keytable.CommonPrefix(string(page.Kvs[0].Key), string(page.Kvs[len(page.Kvs)-1].Key))
 			}
 		}
 	}
