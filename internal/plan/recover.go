@@ -85,13 +85,15 @@ func (o Observation) denied() string {
 // the newest whole, which costs as much as a restore. A founder's charter says
 // which it is, and who can join needs none.
 func SeeksBackup(o Observation) bool {
-	wait := o.Settings.searchDelay()
-	if o.Disk.Damage != "" {
-		return !o.quorumAnswers() && o.Now.Sub(o.Self.Since) >= ledgerPatience
-	}
-	if o.Etcd.Value().HasQuorum() || o.Disk.State != cluster.DiskData && !Bereft(o) {
+	switch {
+	case o.quorumAnswers():
+		return false
+	case o.Disk.Damage != "":
+		return o.Now.Sub(o.Self.Since) >= ledgerPatience
+	case o.Etcd.Value().HasQuorum(), o.Disk.State != cluster.DiskData && !Bereft(o):
 		return false
 	}
+	wait := o.Settings.searchDelay()
 	waited := o.Now.Sub(o.Self.Since) >= wait && o.Now.Sub(o.UnhealthySince) >= wait
 	if o.Disk.State != cluster.DiskData { // an empty node restores nothing while a survivor does
 		_, lost, _, survivors := census(o)

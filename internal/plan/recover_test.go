@@ -249,7 +249,7 @@ func seeksRows() map[string]row {
 		"damaged, and a cluster answers":          {ended(badWAL("a"), leads("b", voters("a", "b", "c")...)), "false"},
 		"a survivor":                              {leftover(sick(15 * time.Second)), "true"},
 		"a survivor's quorum is just gone":        {leftover(sick(time.Second)), "false"},
-		"a survivor that a leader answers":        {leftover(sick(time.Hour), leads("e", voters("e")...)), "true"},
+		"its etcd starts, and a leader answers":   {leftover(sick(time.Hour), leads("e", voters("e")...)), "false"},
 		"a voter that is well":                    {leftover(sick(time.Hour), func(o *Observation) { e := o.Etcd.Value(); e.Healthy = true; o.Etcd = cluster.Known(e) }), "false"},
 	}
 }
