@@ -19,7 +19,7 @@ func bySize(b *testing.B, targets map[string]time.Duration, run func(b *testing.
 	}{{"small", 0}, {"200MB", 140}, {"2GB", 1400}} {
 		b.Run(size.name, func(b *testing.B) {
 			for b.Loop() {
-				r := newRig(b, "--etcd-flags=--quota-backend-bytes=8589934592")
+				r := newOurs(b, "--etcd-flags=--quota-backend-bytes=8589934592")
 				startAll(r.trio())
 				r.voters(time.Minute, abc...)
 				fill(b, r.client(abc...), size.mib)
@@ -61,7 +61,7 @@ func BenchmarkSurvivor(b *testing.B) {
 
 // putOnce writes through a new connection, so that no reconnection back-off is measured.
 func (r *rig) putOnce(name string) error {
-	if !healthy(r.nodes[name].addr) {
+	if !serves(r.web, r.nodes[name].url(2379)) {
 		return fmt.Errorf("%s is not healthy", name)
 	}
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Second)

@@ -30,7 +30,7 @@ func BenchmarkManyKeys(b *testing.B) {
 	keys, size := setting(b, "QUORATE_BENCH_KEYS", 1_000_000), setting(b, "QUORATE_BENCH_VALUE", 64)
 	wait := time.Duration(setting(b, "QUORATE_BENCH_WAIT", int(foundingWait.Seconds()))) * time.Second
 	for b.Loop() {
-		p := newPlain(b, plainWay{stock: true, sessions: true})
+		p := formTheirs(b, plainWay{stock: true, sessions: true})
 		p.close()
 		db := filepath.Join(b.TempDir(), "db")
 		must(b, os.Rename(datadir.ToBackendFileName(filepath.Join(p.dataDir(p.hosts[0]), "etcd")), db))
@@ -44,7 +44,7 @@ func BenchmarkManyKeys(b *testing.B) {
 			row(b, fmt.Sprintf("s beyond the wait, %d keys: %s", keys, what), "%.1f", beyond, limit.Seconds(), beyond/limit.Seconds(), want)
 		}
 
-		r := newRig(b, "--founding-wait="+wait.String(), "--etcd-flags=--quota-backend-bytes=8589934592")
+		r := newOurs(b, "--founding-wait="+wait.String(), "--etcd-flags=--quota-backend-bytes=8589934592")
 		must(b, r.patiently(b.Context(), append([]string{"backup", "import", db, "--skip-hash-check"}, r.storeFlags(nil)...)...))
 		startAll(r.trio())
 		r.voters(10*time.Minute, abc...)
@@ -91,12 +91,12 @@ func addKeys(b *testing.B, db string, keys, size int) {
 func (p *plain) startTogetherOn(db string) time.Duration {
 	var initial []string
 	for i, h := range p.hosts {
-		initial = append(initial, fmt.Sprintf("m%d=http://%s:2380", i, h))
+		initial = append(initial, fmt.Sprintf("m%d=https://%s:2380", i, h))
 	}
 	for i, h := range p.hosts {
 		must(p.t, os.RemoveAll(p.dataDir(h)))
 		must(p.t, snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{SnapshotPath: db, SkipHashCheck: true, Name: fmt.Sprint("m", i),
-			OutputDataDir: filepath.Join(p.dataDir(h), "etcd"), PeerURLs: []string{"http://" + h + ":2380"},
+			OutputDataDir: filepath.Join(p.dataDir(h), "etcd"), PeerURLs: []string{"https://" + h + ":2380"},
 			InitialCluster: strings.Join(initial, ","), InitialClusterToken: "plain"}))
 	}
 	syscall.Sync()

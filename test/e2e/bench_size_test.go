@@ -29,7 +29,7 @@ func BenchmarkBySize(b *testing.B) {
 }
 
 func benchSize(b *testing.B, size int64) {
-	r := newRig(b, "--backup-interval=0", "--log-level=debug", "--size=1", "--", "--quota-backend-bytes=17179869184")
+	r := newOurs(b, "--backup-interval=0", "--log-level=debug", "--size=1", "--", "--quota-backend-bytes=17179869184")
 	a := r.machine("a", 11)
 	r.listStatically(a)
 	a.start()

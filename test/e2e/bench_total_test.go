@@ -19,7 +19,7 @@ const totalLossTarget = foundingWait + 4*time.Second
 func BenchmarkTotalLoss(b *testing.B) {
 	b.Run("TerminatedWithoutALog", func(b *testing.B) {
 		for b.Loop() {
-			r := newRig(b, "--no-backup-delta")
+			r := newOurs(b, "--no-backup-delta")
 			x, y, z := r.trio()
 			r.fillAndLose(x, y, z)
 			added := []*host{r.machine("d", 21), r.machine("e", 22), r.machine("f", 23)}
@@ -29,7 +29,7 @@ func BenchmarkTotalLoss(b *testing.B) {
 	})
 	b.Run("WipedWithAStaticList", func(b *testing.B) {
 		for b.Loop() {
-			r := newRig(b)
+			r := newOurs(b)
 			x, y, z := r.trio()
 			r.listStatically(x, y, z)
 			r.fillAndLose(x, y, z)

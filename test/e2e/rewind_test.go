@@ -118,7 +118,8 @@ func TestRewindInterrupted(t *testing.T) {
 
 // BenchmarkRewind measures the longest gap between acknowledged writes during a rewind.
 func BenchmarkRewind(b *testing.B) {
-	r, hosts, names, _ := mistaken(b, 3)
+	r := newOurs(b)
+	hosts, names := r.backedUp(3)
 	var gaps []time.Duration
 	for range 5 {
 		client := r.client(names...)
