@@ -44,7 +44,7 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 	}
 	if !p.isKnown() {
 		p.hole = fmt.Sprintf("no agent recorded the times of the writes around %s; use a point from revision %d (%s) to revision %d (%s)",
-			p.Cut, p.state.Revision, Cut{Time: clock.Later(p.state.At, p.state.Until)}, next.Revision, Cut{Time: next.At})
+			p.Cut, p.state.Revision, Cut{Time: clock.Later(p.state.At, p.state.Until)}, max(p.state.Revision, next.Revision), Cut{Time: next.At})
 	}
 	if p.state.Index > p.End() {
 		p.stored, p.From = c, cmp.Or(p.From, h.Claimed())

@@ -202,7 +202,7 @@ func (s *Shipper) round(ctx context.Context) {
 	s.enter(s.scene.Epoch)
 	if s.etcd.Applied > 0 { // of no epoch yet, too: it may not be stored
 		s.marks.note(s.etcd.Applied, s.etcd.Revision, s.at)
-		s.sight(current)
+		s.sight(s.etcd.Applied, current)
 	}
 	if s.epoch == 0 {
 		if s.scene.Elsewhere {
@@ -312,6 +312,9 @@ func (s *Shipper) last(ctx context.Context) {
 			(<-s.tasks)()
 			s.busy = false
 		}
+	}
+	if s.duty && s.verified { // before any wait for the store
+		s.sightUnpolled(ctx)
 	}
 	await()
 	ctx, cancel := context.WithTimeout(ctx, lastLimit)

@@ -1,6 +1,7 @@
 package ship
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -26,9 +27,9 @@ type times struct {
 	answered   time.Time // when the store last said where the log ends
 }
 
-// sight adds the last poll, which holds all that was acknowledged before current, unless that is zero.
-func (s *Shipper) sight(current time.Time) {
-	index, all := s.etcd.Applied, s.sightings
+// sight adds an index that is committed by now. It covers all that was acknowledged before current, unless that is zero.
+func (s *Shipper) sight(index uint64, current time.Time) {
+	all := s.sightings
 	if !current.IsZero() { // so any later index was of other data
 		all = all[:all.From(index+1)]
 	}
@@ -36,7 +37,7 @@ func (s *Shipper) sight(current time.Time) {
 		all = append(all, chain.Sighting{Index: index, At: s.now.Add(time.Millisecond - 1).Truncate(time.Millisecond)})
 	}
 	if last := &all[len(all)-1]; last.Index == index {
-		if last.Revision = s.etcd.Revision; !current.IsZero() {
+		if last.Revision = s.member.Revision; !current.IsZero() {
 			last.Until = s.now.Add(current.Sub(s.at)).Truncate(time.Millisecond)
 		}
 	}
@@ -45,6 +46,14 @@ func (s *Shipper) sight(current time.Time) {
 		all = slices.DeleteFunc(all, func(chain.Sighting) bool { odd = !odd; return !odd })
 	}
 	s.sightings = all
+}
+
+// sightUnpolled dates what etcd has committed since its last answer.
+func (s *Shipper) sightUnpolled(ctx context.Context) {
+	if s.read(ctx); len(s.batch.entries) > 0 {
+		s.now = s.parts.Now().Round(0).UTC()
+		s.sight(s.batch.entries[len(s.batch.entries)-1].GetIndex(), time.Time{})
+	}
 }
 
 // reviewTimes forgets what the stored log covers, and notes whether the next write can be dated.

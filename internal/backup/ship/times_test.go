@@ -143,3 +143,30 @@ func TestSegmentEndsAtAClockStep(t *testing.T) {
 		}
 	})
 }
+
+// TestLastWritesAreDated: etcd commits a little more after its last answer. The agent that stops
+// then dates those writes at once, however long the store takes.
+func TestLastWritesAreDated(t *testing.T) {
+	for wait := time.Duration(0); wait < 3*time.Second; wait += 300 * time.Millisecond {
+		t.Run(wait.String(), func(t *testing.T) {
+			inWorld(t, 1, func(w *world) {
+				w.put(1, 10)
+				w.full()
+				w.pass(5 * time.Second)
+				w.store.slow = 1400 * time.Millisecond
+				for began := time.Now(); time.Since(began) <= wait; w.pass(300 * time.Millisecond) {
+					w.put(1, 10)
+				}
+				w.nodes[0].down = true
+				w.put(1, 10)
+				w.pass(900 * time.Millisecond)
+				stopped := time.Now()
+				w.nodes[0].end()
+				w.wantStored(1)
+				if all := w.sightings(); all[all.From(w.last)].At.Sub(stopped) > time.Millisecond {
+					t.Errorf("the agent stopped at %s, and the last write has %+v", stopped, all[all.From(w.last)])
+				}
+			})
+		})
+	}
+}

@@ -27,7 +27,7 @@ func (r *Reader) notBeforeSnapshots(ctx context.Context, t Target) (Target, erro
 	}
 	oldest := all[len(all)-1]
 	r.warnBeginsLater("the store", oldest, t)
-	t.Cut = replay.Cut{Time: oldest.At, In: replay.LineOf(oldest)}
+	t.Cut = replay.Cut{Name: oldest.Key} // which may hold writes from after its own time
 	return t, nil
 }
 

@@ -64,6 +64,10 @@ func fixture(t *testing.T, log bool, damage harm) *Reader {
 	if damage != nil {
 		damage(t, filepath.Join(dir, "test"), manifests)
 	}
+	return readerOf(t, dir)
+}
+
+func readerOf(t *testing.T, dir string) *Reader {
 	scratch := t.TempDir()
 	t.Cleanup(func() {
 		if left, _ := os.ReadDir(scratch); len(left) > 0 {
@@ -270,5 +274,21 @@ func TestCheckTime(t *testing.T) {
 				t.Errorf("log %t, the time of revision %d: %v", log, revision, err)
 			}
 		}
+	}
+}
+
+// TestStartBeforeABusySnapshot: a start before the store's means the oldest snapshot, with the writes
+// that it got after its own time.
+func TestStartBeforeABusySnapshot(t *testing.T) {
+	r, from, to := readerOf(t, storefixture.WriteBusy(t)), at(t, "from", "2000-01-01T00:00:00Z"), at(t, "to", "12")
+	if p, err := r.Point(t.Context(), from); err != nil || p.Revision != 3 {
+		t.Errorf("the point is %+v: %v", p, err)
+	}
+	span, err := r.Diff(t.Context(), keytable.Range{}, from, to, func(keyfile.Pair) error { return nil })
+	if err != nil || span.From.Revision != 3 || span.To.Revision != 12 {
+		t.Errorf("the diff spans %+v: %v", span, err)
+	}
+	if span, err = r.Log(t.Context(), keytable.Range{}, &from, to, new(runs)); err != nil || span.From.Revision > 3 || span.To.Revision != 12 {
+		t.Errorf("the log spans %+v: %v", span, err)
 	}
 }

@@ -56,18 +56,25 @@ func (s fileSource) Snapshot(context.Context) (io.ReadCloser, error) {
 // Write returns the directory and the keys of the manifests.
 func Write(t *testing.T, etcd string, log bool, keys *seal.Sealer) (dir string, manifests []string) {
 	t.Helper()
-	return write(t, etcd, log, keys, nil)
+	return write(t, etcd, log, keys, nil, 0)
 }
 
 // WriteRequests is Write with a log and without keys. The requests replace the puts of their
 // revisions, so each must change a key.
 func WriteRequests(t *testing.T, requests map[int64]*pb.InternalRaftRequest) (dir string) {
 	t.Helper()
-	dir, _ = write(t, version.Version, true, nil, requests)
+	dir, _ = write(t, version.Version, true, nil, requests, 0)
 	return dir
 }
 
-func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[int64]*pb.InternalRaftRequest) (dir string, manifests []string) {
+// WriteBusy is Write with a log and without keys. Each snapshot holds two more writes than its manifest says.
+func WriteBusy(t *testing.T) (dir string) {
+	t.Helper()
+	dir, _ = write(t, version.Version, true, nil, nil, 2)
+	return dir
+}
+
+func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[int64]*pb.InternalRaftRequest, ahead int64) (dir string, manifests []string) {
 	t.Helper()
 	dir = t.TempDir()
 	st, err := store.Open(t.Context(), "file://"+dir, "test")
@@ -94,7 +101,7 @@ func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[
 	for _, revision := range []int64{1, 20, 34} {
 		a, err := replay.Open(db)
 		must(t, err)
-		for _, e := range all[:revision-1] {
+		for _, e := range all[:revision-1+ahead] {
 			must(t, a.Apply(e))
 		}
 		must(t, a.Close())
