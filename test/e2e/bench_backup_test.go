@@ -286,7 +286,7 @@ func (r *rig) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = time.Minute
 	var errOut bytes.Buffer
-	cmd.Stdout, cmd.Stderr = io.Discard, &errOut
+	cmd.Env, cmd.Stdout, cmd.Stderr = r.commandEnv(), io.Discard, &errOut
 	return cmd
 }
 

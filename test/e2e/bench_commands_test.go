@@ -169,7 +169,7 @@ func (t *commandTimer) page(chan<- int) error {
 func (t *commandTimer) command(args ...string) func(started chan<- int) error {
 	return func(started chan<- int) error {
 		cmd := t.r.command(t.b.Context(), args...)
-		cmd.Env, cmd.Stdout = t.r.commandEnv(), nil
+		cmd.Stdout = nil
 		if err := cmd.Start(); err != nil {
 			return err
 		}
