@@ -1,4 +1,4 @@
-# The test of a real AWS account; see docs/deploy/test-your-cloud.md. No other target may depend on it.
+# The test of a real AWS account; see test/realaws/README.md. No other target may depend on it.
 PATIENCE ?= 45m
 
 .PHONY: test-aws

@@ -48,8 +48,8 @@ var rightInPolicy = regexp.MustCompile(`"[a-z0-9]+:([A-Z][A-Za-z*]+)"`)
 // requests do not name theirs.
 func (a *account) wantDocumentedRights() {
 	allowed := []string{"GetCallerIdentity", "GET", "HEAD", "PUT", "POST", "DELETE"}
-	for _, page := range []string{"aws-rights.md", "test-your-cloud.md"} {
-		text, err := os.ReadFile("../../docs/deploy/" + page)
+	for _, page := range []string{"../../docs/deploy/aws-rights.md", "../realaws/README.md"} {
+		text, err := os.ReadFile(page)
 		must(a.t, err)
 		for _, right := range rightInPolicy.FindAllStringSubmatch(string(text), -1) {
 			allowed = append(allowed, right[1])

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/stack"
 )
 
-// stateTerms says where the test will run and what it costs. docs/reference/aws-stack.md has the prices.
+// stateTerms says where the test will run and what it costs. internal/deploy/stack/DESIGN.md has the prices.
 func (t *trial) stateTerms(warnings []string) {
 	cost := "about $0.20 an hour at list prices in us-east-1, so less than $1 for the run"
 	if usual := stack.Default().InstanceType; t.params.InstanceType != usual {

@@ -1,5 +1,5 @@
 // Realaws is `make test-aws`. It tests the README's stack in a real AWS account, and deletes it again.
-// docs/deploy/test-your-cloud.md describes it, and test/fleet runs it against an emulator.
+// README.md describes it, and test/fleet runs it against an emulator.
 //
 // It deploys and deletes with the quorate binary, as a user would. The load balancer is internal,
 // so it reaches etcd by running quorate on the machines through Systems Manager.

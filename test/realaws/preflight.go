@@ -44,7 +44,7 @@ func (t *trial) checkRights(ctx context.Context) error {
 		CommandId: aws.String("00000000-0000-0000-0000-000000000000"), InstanceId: aws.String("i-00000000000000000")})
 	for _, err := range []error{stacks, commands} {
 		if err != nil && refusal.MatchString(err.Error()) {
-			return fmt.Errorf("%w\ndocs/deploy/test-your-cloud.md lists the rights that the test needs", err)
+			return fmt.Errorf("%w\ntest/realaws/README.md lists the rights that the test needs", err)
 		}
 	}
 	return nil
