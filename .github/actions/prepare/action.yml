@@ -18,7 +18,7 @@ runs:
           echo "build=$(go env GOCACHE)"
           echo "modules=$(go env GOMODCACHE)"
         } >> "$GITHUB_OUTPUT"
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: |
           ${{ steps.machine.outputs.build }}
@@ -27,7 +27,7 @@ runs:
           ~/.cache/quorate-test-etcd
         key: ${{ github.job }}-${{ inputs.cache }}-${{ steps.machine.outputs.go }}-${{ hashFiles('**/go.sum', 'Makefile', 'internal/testutil/*bin/*.go') }}
         restore-keys: ${{ github.job }}-${{ inputs.cache }}-${{ steps.machine.outputs.go }}-
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
