@@ -26,8 +26,8 @@ import (
 const (
 	V34    = "3.4" // whatever patch Debian has
 	OldV35 = "3.5.21"
-	V35    = "3.5.33" // the newest patch of its minor that may go to the next one, like those below
-	V36    = "3.6.14"
+	V35    = "3.5.37" // the newest patch of its minor that may go to the next one, like those below
+	V36    = "3.6.18"
 	OldV37 = "3.7.3" // panics on the v2 entries that 3.5 wrote
 	V37    = "3.7.5"
 )
