@@ -41,7 +41,7 @@ func TestNoTurnWithoutAWayBack(t *testing.T) {
 		"too old a patch to go on":   {runs: etcdbin.OldV35, now: etcdbin.V36, want: "an upgrade to 3.6 needs 3.5.32 or later first"},
 		"it does not know a flag":    {runs: etcdbin.V35, now: etcdbin.V37, flag: "--experimental-initial-corrupt-check=true", want: "unknown flag --experimental-initial-corrupt-check"},
 		"the hop is there":           {runs: etcdbin.V36, now: etcdbin.V37, hop: version(etcdbin.V37)},
-		"the hop has gone meanwhile": {runs: etcdbin.V36, now: etcdbin.V36, hop: version(etcdbin.V37), want: "etcd 3.6.14 would start, but the roll requires 3.7.5"},
+		"the hop has gone meanwhile": {runs: etcdbin.V36, now: etcdbin.V36, hop: version(etcdbin.V37), want: "etcd 3.6.18 would start, but the roll requires 3.7.5"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "etcd")

@@ -31,7 +31,7 @@ func TestFetchedBefore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33")
+	wantOffers(t, o, "3.5.37")
 	if u := o.Unfit(); len(u) != 1 || !strings.Contains(u[0].Err.Error(), "does not match the one in --etcd") || strings.Contains(u[0].Err.Error(), "secret") {
 		t.Errorf("unfit: %v", u)
 	}
@@ -45,18 +45,18 @@ func TestFetchedBefore(t *testing.T) {
 	if err := o.Refresh(limit(t)); err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.6.14")
-	if u, all := o.Unfit(), fmt.Sprint(o.WithFormer()); len(u) > 0 || all != "[3.6.14 3.5.33]" {
+	wantOffers(t, o, "3.6.18")
+	if u, all := o.Unfit(), fmt.Sprint(o.WithFormer()); len(u) > 0 || all != "[3.6.18 3.5.37]" {
 		t.Errorf("unfit: %v, with the former: %s", u, all)
 	}
-	if c, ok := o.Exact(Version{Major: 3, Minor: 5, Patch: 33}); !ok || c.Binary.Path != fetchedPath(dir, sumOf(programs[0])) {
+	if c, ok := o.Exact(Version{Major: 3, Minor: 5, Patch: 37}); !ok || c.Binary.Path != fetchedPath(dir, sumOf(programs[0])) {
 		t.Errorf("the former: %v %v", c, ok)
 	}
 	o, err = OpenOffers(limit(t), url+sumOf(programs[1]), dir, []string{"--enable-v2"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33")
+	wantOffers(t, o, "3.5.37")
 	if u := o.Unfit(); len(u) != 1 || !strings.Contains(u[0].Err.Error(), "unknown flag --enable-v2") {
 		t.Errorf("unfit: %v", u)
 	}

@@ -40,14 +40,14 @@ func TestOffersOfADirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33 3.7.5")
+	wantOffers(t, o, "3.5.37 3.7.5")
 	etcdbin.Add(t, dir, etcdbin.V36)
 	if err := o.Refresh(limit(t)); err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33 3.6.14 3.7.5")
-	if c, ok := o.Exact(Version{Major: 3, Minor: 6, Patch: 14}); !ok || c.Binary.Path != filepath.Join(dir, "3.6.14", "etcd") {
-		t.Errorf("3.6.14: %v %v", c, ok)
+	wantOffers(t, o, "3.5.37 3.6.18 3.7.5")
+	if c, ok := o.Exact(Version{Major: 3, Minor: 6, Patch: 18}); !ok || c.Binary.Path != filepath.Join(dir, "3.6.18", "etcd") {
+		t.Errorf("3.6.18: %v %v", c, ok)
 	}
 	if c, ok := o.Exact(Version{Major: 3, Minor: 6, Patch: 13}); ok {
 		t.Errorf("3.6.13: %v", c)
@@ -72,12 +72,12 @@ func TestTakeFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	gates := []string{"--feature-gates=InitialCorruptCheck=true"}
-	for _, ran := range []Version{{Major: 3, Minor: 5, Patch: 33}, {Major: 3, Minor: 6, Patch: 14}} {
-		if err := o.TakeFlags(limit(t), ran, gates); err == nil || !strings.Contains(err.Error(), "3.5.33") {
+	for _, ran := range []Version{{Major: 3, Minor: 5, Patch: 37}, {Major: 3, Minor: 6, Patch: 18}} {
+		if err := o.TakeFlags(limit(t), ran, gates); err == nil || !strings.Contains(err.Error(), "3.5.37") {
 			t.Errorf("%s runs, and 3.5 does not know it: %v", ran, err)
 		}
 	}
-	for want, flags := range map[string][]string{"3.5.33 3.7.5": {"--snapshot-count=7"}, "3.7.5": gates} {
+	for want, flags := range map[string][]string{"3.5.37 3.7.5": {"--snapshot-count=7"}, "3.7.5": gates} {
 		if err := o.TakeFlags(limit(t), builtInVersion, flags); err != nil {
 			t.Error(err)
 		}
@@ -91,29 +91,29 @@ func TestTakeFlags(t *testing.T) {
 // A directory's name is a hint; the binary says what it is.
 func TestOffersBelieveTheBinary(t *testing.T) {
 	dir := etcdbin.Directory(t, etcdbin.V35)
-	path := filepath.Join(dir, "3.5.33")
-	if err := os.Rename(path, filepath.Join(dir, "3.6.14")); err != nil {
+	path := filepath.Join(dir, "3.5.37")
+	if err := os.Rename(path, filepath.Join(dir, "3.6.18")); err != nil {
 		t.Fatal(err)
 	}
 	o, err := OpenOffers(limit(t), dir, t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33")
-	if err := os.Remove(filepath.Join(dir, "3.6.14", "etcd")); err != nil {
+	wantOffers(t, o, "3.5.37")
+	if err := os.Remove(filepath.Join(dir, "3.6.18", "etcd")); err != nil {
 		t.Fatal(err)
 	}
 	if err := o.Refresh(limit(t)); err == nil || !strings.Contains(err.Error(), "without a VERSION/etcd") {
 		t.Errorf("of an empty directory: %v", err)
 	}
-	wantOffers(t, o, "3.5.33") // what was found last
-	if err := os.Symlink(etcdbin.Etcd(t, etcdbin.V36), filepath.Join(dir, "3.6.14", "etcd")); err != nil {
+	wantOffers(t, o, "3.5.37") // what was found last
+	if err := os.Symlink(etcdbin.Etcd(t, etcdbin.V36), filepath.Join(dir, "3.6.18", "etcd")); err != nil {
 		t.Fatal(err)
 	}
 	if err := o.Refresh(limit(t)); err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.6.14") // replaced in its place
+	wantOffers(t, o, "3.6.18") // replaced in its place
 }
 
 // A version that does not know a flag is not offered, and says which; the
@@ -126,13 +126,13 @@ func TestOffersNameTheFlagAndTheVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33")
+	wantOffers(t, o, "3.5.37")
 	var said []string
 	for _, u := range o.Unfit() {
 		said = append(said, fmt.Sprint(u.Version, " ", u.Err))
 	}
 	all := strings.Join(said, "\n")
-	if len(said) != 2 || !strings.Contains(all, "3.6.14 etcd-flags: unknown flag --enable-v2 (checking the flags with etcd 3.6.14)") || !strings.Contains(all, filepath.Join("broken", "etcd")) {
+	if len(said) != 2 || !strings.Contains(all, "3.6.18 etcd-flags: unknown flag --enable-v2 (checking the flags with etcd 3.6.18)") || !strings.Contains(all, filepath.Join("broken", "etcd")) {
 		t.Errorf("unfit: %s", all)
 	}
 	_, err = OpenOffers(limit(t), BuiltInSpec, t.TempDir(), flags)
@@ -150,7 +150,7 @@ func TestOffersOfOne(t *testing.T) {
 	if o, err = OpenOffers(limit(t), etcdbin.Etcd(t, etcdbin.V35), t.TempDir(), nil); err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33")
+	wantOffers(t, o, "3.5.37")
 	if _, err = OpenOffers(limit(t), filepath.Join(t.TempDir(), "etcd"), t.TempDir(), nil); err == nil || !strings.HasPrefix(err.Error(), "etcd: ") {
 		t.Errorf("of nothing: %v", err)
 	}
@@ -164,7 +164,7 @@ func release(t *testing.T, name string, content []byte) []byte {
 	for _, f := range []struct {
 		name    string
 		content []byte
-	}{{"etcd-v3.5.33/README", []byte("read me")}, {name, content}} {
+	}{{"etcd-v3.5.37/README", []byte("read me")}, {name, content}} {
 		if err := archive.WriteHeader(&tar.Header{Name: f.name, Typeflag: tar.TypeReg, Mode: 0o755, Size: int64(len(f.content))}); err != nil {
 			t.Fatal(err)
 		}
@@ -187,7 +187,7 @@ func TestOffersOfAURL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	archive := release(t, "etcd-v3.5.33/etcd", program)
+	archive := release(t, "etcd-v3.5.37/etcd", program)
 	for name, content := range map[string][]byte{"a program": program, "a release": archive} {
 		dir := t.TempDir()
 		url, asked := served(t, &content)
@@ -197,7 +197,7 @@ func TestOffersOfAURL(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			wantOffers(t, o, "3.5.33")
+			wantOffers(t, o, "3.5.37")
 		}
 		if *asked != 1 {
 			t.Errorf("%s: fetched %d times", name, *asked)

@@ -87,7 +87,7 @@ func TestNoRequestFailsInAnUpgrade(t *testing.T) {
 	for _, h := range []*host{a, b, c} {
 		h.versions(etcdbin.V36, etcdbin.V37)
 	}
-	r.plans(a, etcdbin.V37, 0, "as 3.6.14", "as 3.7.5")
+	r.plans(a, etcdbin.V37, 0, "as 3.6.18", "as 3.7.5")
 	f := startTraffic(t, 200, 20, nil, r.clientURLs()...)
 	for _, to := range []string{etcdbin.V37, etcdbin.V36, etcdbin.V35} {
 		if text, code := r.upgrade(a, 8*time.Minute, "--to", to, "--yes"); code != 0 {

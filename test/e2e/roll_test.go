@@ -115,7 +115,7 @@ func TestRolledBack(t *testing.T) {
 		}
 		return err
 	})
-	if want := "upgrade etcd from 3.6.14 to 3.7.5"; code != 0 || !strings.Contains(out, want) || strings.Count(out, "restart ") != 3 || strings.Count(out, "backup") != 1 {
+	if want := "upgrade etcd from 3.6.18 to 3.7.5"; code != 0 || !strings.Contains(out, want) || strings.Count(out, "restart ") != 3 || strings.Count(out, "backup") != 1 {
 		t.Errorf("exit code %d, want %q, a backup and three restarts:\n%s", code, want, out)
 	}
 	out, code = a.roll("upgrade", "--to", etcdbin.V37).end()

@@ -66,7 +66,7 @@ func TestUpgradeInPlace(t *testing.T) {
 	for _, h := range []*host{a, b, c} {
 		h.versions(etcdbin.V35, etcdbin.V36, etcdbin.V37)
 	}
-	r.plans(a, etcdbin.V37, 0, "from 3.4", "as 3.5.33", "as 3.6.14", "as 3.7.5")
+	r.plans(a, etcdbin.V37, 0, "from 3.4", "as 3.5.37", "as 3.6.18", "as 3.7.5")
 	// In CI, TestNoRequestFailsInAnUpgrade covers the downgrades.
 	for i, to := range []string{etcdbin.V37, etcdbin.V36, etcdbin.V35}[:tier.Pick(1, 3)] {
 		prefix := fmt.Sprintf("u%d/", i)
@@ -118,8 +118,8 @@ func (r *rig) killInTurn(names ...string) {
 // 3.5 that leads by then knows of no downgrade.
 func TestDowngradeCancelled(t *testing.T) {
 	t.Parallel()
-	t.Run("3.7", func(t *testing.T) { downgradeCancelled(t, etcdbin.V37, etcdbin.V36, "as 3.6.14") })
-	t.Run("3.6", func(t *testing.T) { downgradeCancelled(t, etcdbin.V36, etcdbin.V35, "as 3.5.33") })
+	t.Run("3.7", func(t *testing.T) { downgradeCancelled(t, etcdbin.V37, etcdbin.V36, "as 3.6.18") })
+	t.Run("3.6", func(t *testing.T) { downgradeCancelled(t, etcdbin.V36, etcdbin.V35, "as 3.5.37") })
 }
 
 func downgradeCancelled(t *testing.T, from, to, planned string) {
@@ -201,12 +201,12 @@ func TestDowngradeRefused(t *testing.T) {
 	a.start("--etcd", a.versions(etcdbin.OldV35, etcdbin.V35, etcdbin.V36, etcdbin.V37))
 	r.voters(60*time.Second, "a")
 	r.runs(10*time.Second, etcdbin.V37, "a") // founded as the newest
-	r.plans(a, etcdbin.V35, 3, "3.7.5 to 3.5.33 is more than one minor version down")
-	r.plans(a, etcdbin.V36, 0, "as 3.6.14")
+	r.plans(a, etcdbin.V35, 3, "3.7.5 to 3.5.37 is more than one minor version down")
+	r.plans(a, etcdbin.V36, 0, "as 3.6.18")
 	if text, code := r.upgrade(a, 4*time.Minute, "--to", etcdbin.V36, "--yes"); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, text)
 	}
-	r.plans(a, etcdbin.OldV35, 3, "cannot read data written by 3.6.14: downgrade to 3.5.32 or later")
+	r.plans(a, etcdbin.OldV35, 3, "cannot read data written by 3.6.18: downgrade to 3.5.32 or later")
 }
 
 // TestUpgradeRefused: everything that is in the way of an upgrade is said before
@@ -223,7 +223,7 @@ func TestUpgradeRefused(t *testing.T) {
 	r.voters(60*time.Second, "a", "b", "c")
 	pids := []int{a.etcdPID(), b.etcdPID(), c.etcdPID()}
 
-	r.plans(a, etcdbin.V36, 3, "a does not have etcd 3.6.14: its --etcd provides 3.5.21", "c does not have")
+	r.plans(a, etcdbin.V36, 3, "a does not have etcd 3.6.18: its --etcd provides 3.5.21", "c does not have")
 	for _, h := range all {
 		h.versions(etcdbin.V36)
 	}
@@ -234,13 +234,13 @@ func TestUpgradeRefused(t *testing.T) {
 	for _, h := range all {
 		h.versions(etcdbin.V35, etcdbin.V37)
 	}
-	r.plans(b, etcdbin.V37, 0, "as 3.5.33", "as 3.6.14", "as 3.7.5")
+	r.plans(b, etcdbin.V37, 0, "as 3.5.37", "as 3.6.18", "as 3.7.5")
 
 	resp, err := http.PostForm(c.url(2379)+"/v2/keys/queue", url.Values{"value": {"x"}})
 	must(t, err)
 	resp.Body.Close()
 	r.plans(a, etcdbin.V36, 3, "a has v2 store data, on which etcd 3.6 refuses to start", "b has v2 store data", "c has v2 store data")
-	r.plans(a, etcdbin.V35, 0, "as 3.5.33")
+	r.plans(a, etcdbin.V35, 0, "as 3.5.37")
 
 	for _, h := range all {
 		must(t, os.RemoveAll(filepath.Join(r.dir, h.name+"-versions", etcdbin.V36)))

@@ -81,7 +81,7 @@ func TestJoinersRunWhatTheClusterRuns(t *testing.T) {
 	r.runs(10*time.Second, etcdbin.V35, "a")
 	r.eventually(30*time.Second, "a tells what it could run", func() error {
 		rep, err := a.report()
-		if err == nil && fmt.Sprint(rep.Offers) != "[3.5.33 3.6.14 3.7.5]" {
+		if err == nil && fmt.Sprint(rep.Offers) != "[3.5.37 3.6.18 3.7.5]" {
 			err = fmt.Errorf("offers %v", rep.Offers)
 		}
 		return err
@@ -97,7 +97,7 @@ func TestJoinersRunWhatTheClusterRuns(t *testing.T) {
 	d.crash()
 	r.list("a", "b", "e")
 	e.start("--etcd", e.versions(etcdbin.V37))
-	e.says(60*time.Second, "the cluster runs etcd 3.5.33, and --etcd provides 3.7.5: a joining node needs the cluster's minor version or the next")
+	e.says(60*time.Second, "the cluster runs etcd 3.5.37, and --etcd provides 3.7.5: a joining node needs the cluster's minor version or the next")
 	if pid := e.etcdPID(); pid != 0 {
 		t.Errorf("an etcd runs, pid %d", pid)
 	}
@@ -108,7 +108,7 @@ func TestJoinersRunWhatTheClusterRuns(t *testing.T) {
 
 	// From there on it takes its turns like any other.
 	b.versions(etcdbin.V36, etcdbin.V37)
-	r.plans(a, etcdbin.V37, 0, "as 3.6.14", "as 3.7.5")
+	r.plans(a, etcdbin.V37, 0, "as 3.6.18", "as 3.7.5")
 	if text, code := r.upgrade(a, 6*time.Minute, "--to", etcdbin.V37, "--yes"); code != 0 {
 		t.Errorf("exit code %d\n%s", code, text)
 	}
@@ -162,7 +162,7 @@ func TestAnotherEtcdInItsPlace(t *testing.T) {
 	})
 	replace(etcdbin.V35)
 	crash()
-	a.fails(60*time.Second, "cannot start etcd: etcd 3.6.14 ran last on this data, and --etcd provides 3.5.33: neither that minor version nor the next")
+	a.fails(60*time.Second, "cannot start etcd: etcd 3.6.18 ran last on this data, and --etcd provides 3.5.37: neither that minor version nor the next")
 	replace(etcdbin.V37)
 	r.runs(60*time.Second, etcdbin.V37, "a")
 	r.voters(60*time.Second, "a")
@@ -194,7 +194,7 @@ func TestVersion34(t *testing.T) {
 	d.versions(etcdbin.V36)
 	r.eventually(40*time.Second, "d says that 3.6 does not know the flag", func() error {
 		rep, err := d.report()
-		if text := fmt.Sprint(rep.Unusable); err == nil && (!strings.Contains(text, "etcd 3.6.14") || !strings.Contains(text, "unknown flag --enable-v2")) {
+		if text := fmt.Sprint(rep.Unusable); err == nil && (!strings.Contains(text, "etcd 3.6.18") || !strings.Contains(text, "unknown flag --enable-v2")) {
 			err = fmt.Errorf("unfit: %q", text)
 		}
 		return err

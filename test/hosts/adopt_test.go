@@ -118,7 +118,7 @@ func TestDebianToBuiltIn(t *testing.T) {
 
 		for _, v := range []string{etcdbin.V35, etcdbin.V36} {
 			s.run("install", "-D", etcdbin.Etcd(t, v), fmt.Sprintf("%s/share/%s/etcd", s.dir, v))
-			a.sh(documented(t, handRunPage, "install -D", "etcd-v3.6.14-linux-amd64", "/srv/backups/"+v, "versions/3.6.14", "versions/"+v))
+			a.sh(documented(t, handRunPage, "install -D", "etcd-v3.6.18-linux-amd64", "/srv/backups/"+v, "versions/3.6.18", "versions/"+v))
 		}
 		upgrade := strings.TrimSpace(documented(t, handRunPage, "sudo quorate upgrade"))
 		a.until(upgrade + " --plan")
