@@ -16,8 +16,6 @@ const (
 	chartPage     = "deploy/kubernetes.md"
 	platformsPage = "deploy/kubernetes-platforms.md"
 	bitnamiPage   = "migrate/bitnami.md"
-	referencePage = "reference/helm-chart.md"
-	valuesPage    = "reference/bitnami-values.md"
 )
 
 // reader follows the manual in a namespace of its own, where the release is called etcd.
@@ -93,7 +91,7 @@ func TestGuideOperations(t *testing.T) {
 		return r.kubectl("get", "pod", "-o", `jsonpath={.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}`)
 	}
 	since, pods := readySince(), r.podUIDs()
-	inEtcd, inSecret, _ := strings.Cut(r.blocks(referencePage, "The root password")[0], "\n")
+	inEtcd, inSecret, _ := strings.Cut(r.blocks(chartPage, "The root password")[0], "\n")
 	r.sh(inEtcd)
 	r.says("denied", "status")
 	writes := r.write(r.client("root", "new"))
@@ -183,7 +181,7 @@ func TestGuideApplications(t *testing.T) {
 		t.Run(application, func(t *testing.T) {
 			r := newReader(t)
 			r.createSecrets()
-			r.sh(r.blocks(valuesPage, application)[0] + " --set replicaCount=1,persistence.size=1Gi --wait")
+			r.sh(r.blocks(bitnamiPage, application)[0] + " --set replicaCount=1,persistence.size=1Gi --wait")
 			if application == "Mayastor" {
 				r.name = strings.TrimSuffix(r.kubectl("get", "pod", "-l", "app=etcd", "-o", "jsonpath={.items[0].metadata.name}"), "-0")
 				r.kubectl("get", "service", "mayastor-etcd")

@@ -124,13 +124,13 @@ func TestGuideClientUser(t *testing.T) {
 	r.says("true", "etcdctl", "auth", "status")
 	r.says("created", "etcdctl", "user", "add", "client", "--no-password")
 	r.says("granted", "etcdctl", "user", "grant-role", "client", "root")
-	r.follow("the common name", r.blocks(referencePage, "The client certificate's user")[0])
+	r.follow("the common name", r.blocks(chartPage, "The client certificate's user")[0])
 	r.write(r.client("", "")).wantNoLoss()
 	client := r.secret("etcd-client")
 	r.install()
 	r.wantSecret("etcd-client", client)
 
-	r.sh(r.blocks(referencePage, "Move to another etcd")[0] + "\ngrep -q load/ etcd.db")
+	r.sh(r.blocks(chartPage, "Move to another etcd")[0] + "\ngrep -q load/ etcd.db")
 }
 
 // TestLateDisk: the only pod starts before the disk of its local volume is mounted.
