@@ -10,7 +10,7 @@ import (
 
 // TestManualNamesBackupOnlyOrders checks the manual's list of them.
 func TestManualNamesBackupOnlyOrders(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/access.md")
+	page, err := os.ReadFile("../../docs/configure/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,6 +21,6 @@ func TestManualNamesBackupOnlyOrders(t *testing.T) {
 		named = append(named, m[1])
 	}
 	if slices.Sort(named); !slices.Equal(named, slices.Sorted(slices.Values(backupOrders))) {
-		t.Errorf("access.md names %q, want %q", named, backupOrders)
+		t.Errorf("security.md names %q, want %q", named, backupOrders)
 	}
 }

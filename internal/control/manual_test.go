@@ -13,7 +13,7 @@ import (
 
 // TestManualNamesEveryOrder: the manual lists each route that needs more than a viewer's role.
 func TestManualNamesEveryOrder(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/access.md")
+	page, err := os.ReadFile("../../docs/configure/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,6 +27,6 @@ func TestManualNamesEveryOrder(t *testing.T) {
 		named[strings.Trim(route, "`")] = true
 	}
 	if !maps.Equal(named, want) {
-		t.Errorf("access.md names\n%q, want\n%q", slices.Sorted(maps.Keys(named)), slices.Sorted(maps.Keys(want)))
+		t.Errorf("security.md names\n%q, want\n%q", slices.Sorted(maps.Keys(named)), slices.Sorted(maps.Keys(want)))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// TestEtcdctlPage runs the commands of docs/operate/etcdctl.md on a node with TLS and a password, as the chart sets one up.
+// TestEtcdctlPage runs the commands of docs/configure/agent.md#etcdctl on a node with TLS and a password, as the chart sets one up.
 func TestEtcdctlPage(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -32,9 +32,10 @@ func TestEtcdctlPage(t *testing.T) {
 	}
 	r.eventually(time.Minute, "a is ready", func() error { _, err := shell("quorate ready"); return err })
 
-	page, err := os.ReadFile("../../docs/operate/etcdctl.md")
+	page, err := os.ReadFile("../../docs/configure/agent.md")
 	must(t, err)
-	commands := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(string(page))[1]
+	_, section, _ := strings.Cut(string(page), "\n## etcdctl\n")
+	commands := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(section)[1]
 	if out, err := shell(commands + "test -s snapshot.db"); err != nil || !strings.Contains(out, "hello\nworld\n") {
 		t.Fatalf("%v: %s", err, out)
 	}
