@@ -29,7 +29,7 @@ func TestRefusedArguments(t *testing.T) {
 	}
 	must(t, os.Mkdir(filepath.Join(dir, "etcd"), 0o700))
 	notes("etcd-flags.json", `{"worked": []}`)
-	notes("etcd/quorate-etcd.json", `"3.5.33"`)
+	notes("etcd/quorate-etcd.json", `"3.5.37"`)
 	var c config.Config
 	parser, err := kong.New(&c, config.Lenient())
 	must(t, err)
@@ -43,12 +43,12 @@ func TestRefusedArguments(t *testing.T) {
 	}
 	a, err := agent.New(w.Options, w.Parts)
 	must(t, err)
-	notes("roll.json", `{"number": 4, "runs": "3.6.14", "before": "3.5.33"}`)
-	notes("etcd/quorate-etcd.json", `"3.6.14"`)
+	notes("roll.json", `{"number": 4, "runs": "3.6.18", "before": "3.5.37"}`)
+	notes("etcd/quorate-etcd.json", `"3.6.18"`)
 	if w.refusedBy != w.etcds() {
 		t.Error("they are asked for again while the old version may have to start")
 	}
-	notes("roll.json", `{"number": 4, "runs": "3.6.14", "before": "3.5.33", "up": true}`)
+	notes("roll.json", `{"number": 4, "runs": "3.6.18", "before": "3.5.37", "up": true}`)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	w.reload(ctx, a) // ends with what there was to do
