@@ -35,7 +35,7 @@ func TestBootstrapBesideData(t *testing.T) {
 	}
 	a.stays(6, "no bootstrap after --founding-wait", because("not bootstrapping"))
 
-	page, err := os.ReadFile("../../docs/backup/import-and-export.md")
+	page, err := os.ReadFile("../../docs/backup/restore.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(page), "## Start from an old data directory")
 	_, command, _ := strings.Cut(section, "```sh\nquorate ")
