@@ -1,12 +1,13 @@
 package docs
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// codesPage has a heading for each code that status and explain print.
+// codesPage has a heading for each code that may need an operator.
 const codesPage = "reference/codes.md"
 
 // messageIndex has tables with error messages in their first column.
@@ -14,7 +15,7 @@ const messageIndex = "runbook.md#find-by-message"
 
 // Search returns the sections whose headings have the query's words or, if none has, those whose
 // text has them. The best come first, and equals are in the manual's order. A code finds only itself,
-// and a pasted error finds the index of messages.
+// and a pasted error finds its row in the index of messages.
 func (m *Manual) Search(query string) []Section {
 	if s, ok := m.findCode(query); ok {
 		return []Section{s}
@@ -38,14 +39,15 @@ func (m *Manual) Search(query string) []Section {
 	if headings := slices.Concat(found[isHeading], found[inHeading], found[inHeadingAndPage]); len(headings) > 0 {
 		return headings
 	}
-	return slices.Concat(found[phraseInText], found[inText])
+	return slices.Concat(found[inHeadingAndText], found[phraseInText], found[inText])
 }
 
-// findCode also takes a code in the brackets that status prints, or in quotes.
+// CodeMarks may surround a pasted code: the brackets that status prints, or quotes.
+const CodeMarks = "`[]()'\""
+
 func (m *Manual) findCode(query string) (Section, bool) {
-	const marks = "`[]()'\""
 	for _, s := range m.pages[codesPage] {
-		if s.level > 1 && strings.EqualFold(strings.Trim(s.Heading, marks), strings.Trim(query, marks)) {
+		if s.level > 1 && strings.EqualFold(strings.Trim(s.Heading, CodeMarks), strings.Trim(query, CodeMarks)) {
 			return s, true
 		}
 	}
@@ -53,20 +55,29 @@ func (m *Manual) findCode(query string) (Section, bool) {
 }
 
 var (
-	firstCell = regexp.MustCompile(`(?m)^\|[^|]+`)
-	codeSpan  = regexp.MustCompile("`([^`]+)`")
+	messageRow = regexp.MustCompile("(?m)^\\| (`.+?) \\| (.+) \\|$")
+	codeSpan   = regexp.MustCompile("`([^`]+)`")
 )
 
-// findMessage returns the index of messages, if the query contains one that it lists.
+// findMessage returns what the index says about the longest message that the query contains, followed by the section that it links to.
 func (m *Manual) findMessage(query string) (Section, bool) {
 	index, _ := m.Resolve(messageIndex) // without one, there are no messages
-	cells := strings.Join(firstCell.FindAllString(index.Text, -1), "")
-	for _, message := range codeSpan.FindAllStringSubmatch(cells, -1) {
-		if strings.Contains(strings.ToLower(query), strings.ToLower(message[1])) {
-			return index, true
+	var longest, meaning string
+	for _, row := range messageRow.FindAllStringSubmatch(index.Text, -1) {
+		for _, message := range codeSpan.FindAllStringSubmatch(row[1], -1) {
+			text := message[1][strings.Index(message[1], ":")+1:] // people leave out a prefix such as "etcdserver:"
+			if len(message[1]) > len(longest) && strings.Contains(messageWords(query), messageWords(text)) {
+				longest, meaning = message[1], row[2]
+			}
 		}
 	}
-	return Section{}, false
+	index.Text = "`" + longest + "`: " + meaning + "\n"
+	if link := linkTarget.FindStringSubmatch(meaning); link != nil {
+		to := parseAddress(link[1])
+		linked, _ := m.Resolve(Address{cmp.Or(to.Page, index.Page), to.Anchor}.String())
+		index.Text += "\n" + linked.Text
+	}
+	return index, longest != ""
 }
 
 func (m *Manual) pageIfTitle(s Section) Section {
@@ -84,6 +95,7 @@ const (
 	isHeading              // the heading has no other words, or is the page's title
 	inHeading              // it has them all
 	inHeadingAndPage       // it has some, and the page's name has the rest; or the contents describe the page with them
+	inHeadingAndText       // it has some, and the text has the rest
 	phraseInText           // next to each other
 	inText
 )
@@ -100,6 +112,8 @@ func matchOf(asked words, e Entry, s Section) match {
 		return inHeadingAndPage
 	case s.level == 1 && slices.Concat(page, wordsOf(e.Summary)).hasAll(asked):
 		return inHeadingAndPage
+	case slices.ContainsFunc(asked, heading.has) && text.hasAll(asked):
+		return inHeadingAndText
 	case strings.Contains(text.String(), asked.String()):
 		return phraseInText
 	case text.hasAll(asked):

@@ -6,20 +6,19 @@ import (
 	"strings"
 )
 
-// words are in lower case, and without the s of a plural.
+// words are in lower case, and without their endings, so that "upgrade" finds "upgrading".
 type words []string
 
 var (
 	word       = regexp.MustCompile(`[\pL\pN]+`)
-	linkTarget = regexp.MustCompile(`\]\([^)]*\)`)
+	linkTarget = regexp.MustCompile(`\]\(([^)]*)\)`)
+	ending     = regexp.MustCompile(`^(?:(.{4,}?)(?:ing|ed|es|e|s)|(...)s)$`)
 )
 
 func wordsOf(markdown string) words {
 	all := word.FindAllString(strings.ToLower(linkTarget.ReplaceAllString(markdown, " ")), -1)
 	for i, w := range all {
-		if len(w) > 3 {
-			all[i] = strings.TrimSuffix(w, "s")
-		}
+		all[i] = ending.ReplaceAllString(w, "$1$2")
 	}
 	return all
 }
@@ -42,4 +41,9 @@ func (ws words) has(asked string) bool {
 
 func (ws words) hasAll(asked words) bool {
 	return !slices.ContainsFunc(asked, func(w string) bool { return !ws.has(w) })
+}
+
+// messageWords are those of an error message without its IDs and numbers.
+func messageWords(text string) string {
+	return slices.DeleteFunc(wordsOf(text), func(w string) bool { return strings.ContainsAny(w, "0123456789") }).String()
 }

@@ -5,7 +5,7 @@
 # Every user can read this file. Put credentials in /etc/quorate/environment.
 
 # Only back up the etcd on this machine. The service must run as that etcd's user;
-# see `quorate manual backup-only`.
+# see `quorate manual setup`.
 #backup-only: true
 
 # The cluster's name, the same on every node. The backups are stored under it.

@@ -1,5 +1,5 @@
 # Backs up the etcd that kubeadm runs on the control plane nodes. `quorate backup setup` is simpler,
-# and also saves the PKI. See "The DaemonSet" in docs/reference/backup-only-limits.md.
+# and also saves the PKI. See "The DaemonSet" in docs/backup/setup.md.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

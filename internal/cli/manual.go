@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/quorate/quorate/docs"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -31,9 +33,12 @@ func lookUp(manual *docs.Manual, query string) (string, error) {
 	}
 	page, anchor, hasAnchor := strings.Cut(query, "#")
 	section, err := manual.Resolve(query)
+	routine := status.Routine(strings.ToLower(strings.Trim(cmp.Or(anchor, query), docs.CodeMarks)))
 	switch {
 	case err == nil:
 		return section.Text, nil
+	case routine != "":
+		return routine, nil
 	case errors.Is(err, docs.ErrNoSection):
 		return "", fmt.Errorf("page: %s has no section %q; `quorate manual %[1]s` prints the whole page", page, anchor)
 	case hasAnchor, strings.HasSuffix(page, ".md"), strings.HasPrefix(page, "../"): // meant as an address
@@ -41,7 +46,7 @@ func lookUp(manual *docs.Manual, query string) (string, error) {
 	}
 	switch found := manual.Search(query); len(found) {
 	case 0:
-		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them", query)
+		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them. If something is wrong, run `quorate status`, or read `quorate manual runbook`", query)
 	case 1:
 		return fmt.Sprintf("From %s (%s):\n\n%s", pageTitle(manual, found[0]), typedAs(docs.Address{Page: found[0].Page}), found[0].Text), nil
 	default:

@@ -24,10 +24,12 @@ func TestManual(t *testing.T) {
 		{"Encryption", "quorate manual backup/backups#encryption\n", "# "},
 		{"helm uninstall", "undelete", "# Runbook"},
 		{"lost quorum", "quorate manual backup/recover", "# Runbook"},
+		{"[data_usable]", "starting etcd on the existing data", "# "},
+		{"codes#epoch_check", "This stops etcd", "# "},
 		{"etcd", "These are the best 12 of ", "# "},
 		{"[voters_unhealthy]", "From Codes (reference/codes):\n\n### `voters_unhealthy`", "no_leader"},
-		{"Error: context deadline exceeded", "## Find by message", "## No quorum"},
-		{"rpc error: code = Unavailable desc = etcdserver: request timed out", "## Find by message", "## No quorum"},
+		{"Error: context deadline exceeded", "Status tells which](#start-here).\n\n## Start here", "|---|---|\n| `etcdserver"},
+		{"rpc error: code = Unavailable desc = etcdserver: request timed out", "## Start here", "## Find by message"},
 		{"apply request took too long", "etcd is slow", "## No quorum"},
 		{"x509: certificate has expired or is not yet valid", "enew", "## No quorum"},
 		{"back up kubeadm", "backup/setup", "# Runbook"},
@@ -39,7 +41,7 @@ func TestManual(t *testing.T) {
 			t.Errorf("%q: want %q and not %q in\n%s%s", c.words, c.want, c.not, out, errOut)
 		}
 	}
-	for words, want := range map[string]string{"runbok": "`quorate manual` lists them", "../README": "no page", "runbook#none": `no section "none"`, "lost zebra": "no page", "qourum": "no page"} {
+	for words, want := range map[string]string{"runbok": "`quorate manual` lists them", "../README": "no page", "runbook#none": `no section "none"`, "lost zebra": "no page", "qourum": "run `quorate status`, or read `quorate manual runbook`"} {
 		if _, errOut, err := manual(words); exitCode(err) != 2 || !strings.Contains(errOut, want) {
 			t.Errorf("%q: %s", words, errOut)
 		}

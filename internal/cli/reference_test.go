@@ -41,7 +41,7 @@ var escape = strings.NewReplacer("<", "&lt;", "*", `\*`).Replace
 
 func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints the same examples and flags for one command.\n" +
+	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints the same for one command, with examples.\n" +
 		"Unless a command says otherwise, it exits with 0 on success, 1 on failure and 2 on bad input.\n" +
 		"With `-o json`, standard output holds only JSON; prompts and progress go to standard error.\n" +
 		"A flag's variable, if it has one, follows it in parentheses.\n\n" + commandIndex(all))
@@ -61,9 +61,6 @@ func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 		fmt.Fprintf(&b, "\n## quorate %s\n\n%s\n", n.Path(), escape(n.Help))
 		if n.Parent.DefaultCmd == n {
 			fmt.Fprintf(&b, "`quorate %s` runs this command.\n", n.Parent.Path())
-		}
-		if lines := examplesOf(n); len(lines) > 0 {
-			fmt.Fprintf(&b, "\n```sh\n%s\n```\n", strings.Join(lines, "\n"))
 		}
 		if n.Name == "elastic-etcd" {
 			_, flags, _ := strings.Cut(elasticHelp, "Flags:\n")

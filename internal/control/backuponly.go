@@ -40,5 +40,5 @@ func BackupOnlyRefusal(path string) error {
 	case "stores":
 		instead = "restart the agents with --store and --backup-copy exchanged"
 	}
-	return fmt.Errorf("%w: the agent runs with --backup-only, and does not change the cluster; instead, %s (see `quorate manual backup-only`)", ErrRefused, instead)
+	return fmt.Errorf("%w: the agent runs with --backup-only, and does not change the cluster; instead, %s (see `quorate manual setup`)", ErrRefused, instead)
 }

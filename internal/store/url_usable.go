@@ -12,7 +12,7 @@ import (
 // This file refuses addresses that parse, but cannot work.
 
 // forms ends the refusal of an address in another form. The refusal never quotes it: any part may be a secret.
-const forms = "want file:///dir, s3://bucket, gs://bucket or azblob://container; see `quorate manual reference/stores#addresses`"
+const forms = "want file:///dir, s3://bucket, gs://bucket or azblob://container; see `quorate manual object-stores#set-up-a-store`"
 
 // serviceHost matches the host of a provider's storage service. Its group is the labels in front of that.
 var serviceHost = regexp.MustCompile(`(?i)^(?:(.+)\.)?(?:` + strings.Join([]string{

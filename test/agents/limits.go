@@ -69,11 +69,9 @@ func stated(name, page, quote string) *limit {
 
 const (
 	neverTwo   = "start/never-two-clusters.md"
-	vetoTiming = "design/claims-and-vetoes.md"
 	concepts   = "start/concepts.md"
-	memberDocs = "design/membership-and-failover.md"
 	lostWrites = "backup/lost-writes.md"
-	diskFaults = "design/reverted-disks.md"
+	diskFaults = "operate/disk-faults.md"
 )
 
 // These let an epoch end beside a cluster that still runs.
@@ -83,9 +81,9 @@ var (
 	declaredLost     = stated("an operator gives up a quorum that reaches no common store", "backup/second-store.md", "A quorum that runs on behind a partition cannot be stopped from outside.")
 	calledGone       = stated("discovery gives up a quorum that reaches no store", neverTwo, "Two clusters can run if a quorum is cut off from the store, and is also wrongly declared gone.")
 	drillOnLiveStore = stated("a drill with the live store, name and keys meets no veto", neverTwo, "the cluster's store, name and keys")
-	slowQuorum       = stated("a quorum's store is too slow for a veto", vetoTiming, "A veto takes up to 3 s and four store requests")
-	slowVeto         = stated("a quorum's disks are too slow for a veto", vetoTiming, "also needs the time for one read or one commit")
-	lateVeto         = stated("a veto reaches the copy after its last read", vetoTiming, "It does not see a veto that arrives there in between")
+	slowQuorum       = stated("a quorum's store is too slow for a veto", neverTwo, "A veto takes up to 3 s and four store requests")
+	slowVeto         = stated("a quorum's disks are too slow for a veto", neverTwo, "also needs the time for one read or one commit")
+	lateVeto         = stated("a veto reaches the copy after its last read", neverTwo, "It does not see a veto that arrives there in between")
 	recoveredTwice   = stated("an operator recovers both sides of a partition, without a store", neverTwo, "A recovery on each side of a partition makes two clusters")
 )
 
@@ -103,17 +101,17 @@ var unmountedBootstrap = stated("a group without a store starts before its volum
 // These are the safety waits of rule 6, together with abandonedStops and toldByDrill.
 var (
 	epochEnded      = stated("a quorum's epoch has ended", concepts, "| a machine of an earlier epoch returns | stops its etcd")
-	wrongStore      = stated("a member is given another cluster's store", vetoTiming, "Correct `--store`, and it continues.")
+	wrongStore      = stated("a member is given another cluster's store", neverTwo, "Correct `--store`, and it continues.")
 	copiedFiles     = stated("copied files ask for the original", diskFaults, "They then ask through the store")
-	newEpochUnready = stated("a new epoch is not recorded as ready yet", memberDocs, "A new epoch serves at once, but no member is ready until the store has recorded that it has quorum.")
+	newEpochUnready = stated("a new epoch is not recorded as ready yet", "reference/rare-incidents.md", "A new epoch serves at once, but no member is ready until the store has recorded that it has quorum.")
 )
 
 var (
 	mountedOver      = stated("a volume is mounted over a running member", diskFaults, "counts as the loss of that disk")
-	stoppingOldEpoch = stated("an old epoch serves for its last 3 s", vetoTiming, "acknowledges no write later than 3 s after it can reach the store or any agent of the later epoch")
-	toldByDrill      = stated("a drill's agent is not contradicted within 0.7 s", vetoTiming, "Otherwise it stops etcd until it can read the store.")
+	stoppingOldEpoch = stated("an old epoch serves for its last 3 s", neverTwo, "acknowledges no write later than 3 s after it can reach the store or any agent of the later epoch")
+	toldByDrill      = stated("a drill's agent is not contradicted within 0.7 s", neverTwo, "Otherwise it stops etcd until it can read the store.")
 	drillAfterSwap   = stated("a drill shares the copy during a swap, and overrides the veto", "backup/restore.md", "A drill that shares the copy follows a `quorate swap-stores`")
-	leftBehind       = stated("an epoch began in the former store", "design/two-stores.md", "The copy has not heard of that recovery, so your takeover starts another epoch 2.")
+	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "The copy has not heard of that recovery, so your takeover starts another epoch 2.")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
 	abandonedStops   = stated("a member of an abandoned history stops", diskFaults, "stops its etcd, even if the quorum needs its vote")
 	mutualClones     = stated("the only voter meets its clone, which has served", diskFaults, "both may stop as clones of each other")

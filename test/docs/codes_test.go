@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/status"
 )
 
-// TestOutagePagesNameRealCodes: the pages for an outage name no code that does not exist, and each code has one heading.
+// TestOutagePagesNameRealCodes: the pages for an outage name no code that does not exist, and each code that may need an operator has one heading.
 // Package status generates the reference, and checks the advice.
 func TestOutagePagesNameRealCodes(t *testing.T) {
 	const reference = "docs/reference/codes.md"
@@ -19,7 +19,7 @@ func TestOutagePagesNameRealCodes(t *testing.T) {
 	for _, code := range plan.Codes() {
 		codes = append(codes, string(code))
 	}
-	for _, page := range []string{reference, "docs/runbook.md", "docs/reference/rare-incidents.md", "docs/operate/disk-faults.md", "docs/design/reverted-disks.md"} {
+	for _, page := range []string{reference, "docs/runbook.md", "docs/reference/rare-incidents.md", "docs/operate/disk-faults.md", "docs/operate/maintenance.md"} {
 		for _, code := range find("`([a-z]+(?:_[a-z]+)+)`", read(t, page)) {
 			if !slices.Contains(codes, code) && code != "quorate_decisions_total" {
 				t.Errorf("%s names %s: there is no such code", page, code)
@@ -31,7 +31,7 @@ func TestOutagePagesNameRealCodes(t *testing.T) {
 		headings[anchor]++
 	}
 	for _, code := range codes {
-		if headings[code] != 1 {
+		if isRoutine := status.Routine(code) != ""; isRoutine && headings[code] != 0 || !isRoutine && headings[code] != 1 {
 			t.Errorf("%s has %d headings for %s", reference, headings[code], code)
 		}
 	}

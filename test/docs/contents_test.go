@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,30 +32,22 @@ func TestContents(t *testing.T) {
 	}
 }
 
-// maxWords limits what a user may have to read. Fenced blocks and the reference are free.
-const maxWords = 32000
-
-func TestTheGuideIsShort(t *testing.T) {
-	total := 0
-	for _, e := range docs.Embedded().Contents {
-		if e.Part != "Reference" {
-			total += writtenWords(read(t, "docs/"+e.Page))
+// TestWordLimits counts as `wc -w` does, with commands, output and the reference.
+func TestWordLimits(t *testing.T) {
+	manual := read(t, "docs/"+docs.ContentsFile)
+	for _, page := range docs.Pages() {
+		manual += read(t, "docs/"+page)
+	}
+	for _, c := range []struct {
+		name, text string
+		limit      int
+	}{
+		{"the manual", manual, 68500},
+		{"the changelog", read(t, "CHANGELOG.md"), 3000},
+		{"the tutorial", read(t, "docs/start/beside-etcd.md"), 700},
+	} {
+		if n := len(strings.Fields(c.text)); n > c.limit {
+			t.Errorf("%s has %d words, want at most %d: say each fact once, and move how a rule works to the DESIGN.md beside its code", c.name, n, c.limit)
 		}
 	}
-	t.Logf("%d words", total)
-	if total > maxWords {
-		t.Errorf("the first five parts have %d words, want at most %d: move look-up material to the reference, and rare cases to the design notes", total, maxWords)
-	}
-}
-
-var (
-	linkTarget = regexp.MustCompile(`\]\([^)]*\)`)
-	htmlTag    = regexp.MustCompile(`<[^>]+>`)
-	letter     = regexp.MustCompile(`[\pL\pN_]`)
-)
-
-// writtenWords counts the words outside fenced blocks, without link targets and the rules of tables.
-func writtenWords(page string) int {
-	prose := htmlTag.ReplaceAllString(linkTarget.ReplaceAllString(fenced.ReplaceAllString(page, ""), "]"), "")
-	return len(slices.DeleteFunc(strings.Fields(prose), func(word string) bool { return !letter.MatchString(word) }))
 }

@@ -1,8 +1,11 @@
 package docs
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/docs"
 )
 
 func TestSearch(t *testing.T) {
@@ -24,6 +27,7 @@ func TestSearch(t *testing.T) {
 		{"a title finds the page", "backup", "backups.md"},
 		{"so does its line in the contents", "kubectl", "undelete.md"},
 		{"the text, a phrase first", "full disk", "backups.md#test-the-encryption undelete.md"},
+		{"any ending", "tested", "backups.md#test-the-encryption"},
 		{"not a short word's beginning", "nod", ""},
 		{"not a link's target", "hidden", ""},
 		{"no word", "?", ""},
@@ -34,6 +38,36 @@ func TestSearch(t *testing.T) {
 		}
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q finds %v, want %s", c.what, c.query, got, c.want)
+		}
+	}
+}
+
+// TestOperatorsSearches: what operators type leads to the page for it, among the first results.
+func TestOperatorsSearches(t *testing.T) {
+	const first = 5
+	for query, want := range map[string][]string{
+		"restore snapshot":    {"backup/get-data-back.md", "backup/restore.md"},
+		"upgrade quorate":     {"compatibility.md#upgrading-quorate"},
+		"firewall ports":      {"configure/agent.md#ports"},
+		"split brain":         {"start/never-two-clusters.md"},
+		"uninstall":           {"start/install.md#uninstall", "deploy/ssh.md#remove-hosts-or-uninstall", "deploy/kubernetes.md#uninstall"},
+		"upgrade etcd":        {"operate/rolling-restarts.md#upgrade-etcd"},
+		"lost quorum":         {"backup/recover.md"},
+		"deleted namespace":   {"backup/undelete.md#you-deleted-a-namespace-or-another-object"},
+		"lost control plane":  {"backup/restore-kubernetes.md#a-lost-control-plane"},
+		"connect application": {"clients.md"},
+		"s3 cost":             {"configure/object-stores.md#cost"},
+		"NOSPACE":             {"runbook.md#etcd-alarms"},
+	} {
+		var got []string
+		for _, s := range docs.Embedded().Search(query) {
+			got = append(got, s.Address.String())
+		}
+		got = got[:min(len(got), first)]
+		for _, address := range want {
+			if !slices.Contains(got, address) {
+				t.Errorf("%q finds %v, want %s among them", query, got, address)
+			}
 		}
 	}
 }

@@ -70,7 +70,7 @@ quorate tls issue --keys keys --role client --out app app`)
 
 	says("as app put shop/cart full; as app del shop/cart") // revisions 2 and 3
 	undo := strings.NewReplacer("s3://my-bucket", "file://"+store, "10.0.0.1", a.addr, "--at 4711", "--at 2 --yes").
-		Replace(shellBlocks(t, "backup/what-changed.md", "From your own machine"))
+		Replace(shellBlocks(t, "backup/get-data-back.md", "From your own machine"))
 	find, putBack, _ := strings.Cut(undo, "\nquorate rewind")
 	eventually(find + " | grep 'delete .* shop/cart'")
 	says("quorate rewind"+putBack+"\nas app get shop/cart", "shop/cart\nfull")

@@ -29,7 +29,7 @@ func TestKeysAndCredentials(t *testing.T) {
 		a.installBackupOnly()
 		a.encrypts("etcd", "keys before the package")
 
-		t.Log(a.sh("sudo mv /etc/quorate/keys /etc/quorate/old\n" + documented(t, securityPage, "keygen", "setup --keys", "setup --yes --cluster second --keys")))
+		t.Log(a.sh("sudo mv /etc/quorate/keys /etc/quorate/old\n" + documented(t, backupsPage, "keygen", "setup --keys", "setup --yes --cluster second --keys")))
 		a.encrypts("etcd", "keys after the package")
 
 		a.sh("sudo chown -R root: /etc/quorate/keys; sudo systemctl restart quorate")

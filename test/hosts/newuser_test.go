@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-const securityPage = "configure/backup-only-security.md"
+const backupsPage = "backup/backups.md"
 
 // advised returns the texts in backquotes that match a pattern.
 func advised(t *testing.T, message, pattern string) (all []string) {

@@ -88,7 +88,8 @@ func followSetup(w, a *host, use func()) {
 	must(a.t, err)
 	fill := strings.NewReplacer(setupStore, s3Store, "YOUR_KEY_ID", accessKey, "YOUR_SECRET", "secret", "https://hc-ping.com/YOUR-CHECK", "http://"+gateway+":8000/"+monitorToken)
 	w.sh("printf 'User op\\nStrictHostKeyChecking no\\n' >.ssh/config")
-	for _, step := range tutorialStep.FindAllStringSubmatch(string(raw), -1) {
+	service, _, _ := strings.Cut(string(raw), "\n## The DaemonSet\n") // test/kubeadm runs the rest
+	for _, step := range tutorialStep.FindAllStringSubmatch(service, -1) {
 		on, script, shown := a, fill.Replace(step[1]), step[2]
 		switch has := func(text string) bool { return strings.Contains(script, text) }; {
 		case has("keygen"), has("scp"), has("tls issue"):

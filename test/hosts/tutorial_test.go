@@ -12,10 +12,9 @@ import (
 )
 
 const (
-	tutorialPage   = "start/beside-etcd.md"
-	backupOnlyPage = "deploy/backup-only.md"
-	setupPage      = "backup/setup.md"
-	k3sPage        = "backup/restore-kubernetes.md"
+	tutorialPage = "start/beside-etcd.md"
+	setupPage    = "backup/setup.md"
+	k3sPage      = "backup/restore-kubernetes.md"
 
 	setupStore = "s3://my-bucket?region=eu-central-1"
 )
@@ -169,6 +168,6 @@ func (h *host) dropsFlagTooEarly() {
 
 // adoptBackedUp follows the pages up to the step that stops the old etcd.
 func (h *host) adoptBackedUp() {
-	h.sh(documented(h.t, backupOnlyPage, "adopt.conf"))
+	h.sh(documented(h.t, handRunPage, "/^backup-only/d"))
 	h.until("sudo quorate status >status || { cat status; false; }; grep 'not started by quorate' status")
 }

@@ -16,7 +16,7 @@ const (
 	tutorialPage     = "start/beside-etcd.md"
 	setupPage        = "backup/setup.md"
 	restorePage      = "backup/restore-kubernetes.md"
-	daemonSetPage    = "reference/backup-only-limits.md"
+	daemonSetPage    = "backup/setup.md"
 	pageStore, store = "s3://my-bucket?region=eu-central-1", "/var/lib/backups"
 
 	bucketAddress = "10.0.0.1:9000"

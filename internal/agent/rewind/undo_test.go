@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 )
 
-// The rows on 8 GiB are the sizes in docs/reference/helm-chart.md.
+// The rows on 8 GiB are the sizes in charts/DESIGN.md.
 func TestUndoWarning(t *testing.T) {
 	const wal = 7 * 64_000_000
 	volume := func(totalMiB, databaseMiB int64) voterSpace {

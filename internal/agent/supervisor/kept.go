@@ -39,7 +39,7 @@ func (sv *Supervisor) neededElsewhere(runs etcd.Version) error {
 		return nil
 	}
 	return fmt.Errorf("a replacement machine needs etcd %s, which --etcd does not provide: copy %s to it, "+
-		"or upgrade to the built-in etcd (`quorate manual etcd-upgrades`)", runs, sv.Offers.KeptAt())
+		"or upgrade to the built-in etcd (`quorate manual rolling-restarts#upgrade-etcd`)", runs, sv.Offers.KeptAt())
 }
 
 // binaryGone reports a running etcd that could not start again, as after the removal of its kept copy.

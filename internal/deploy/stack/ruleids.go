@@ -30,5 +30,5 @@ func (t Template) CheckRuleID(id string, properties map[string]any) error {
 		return nil
 	}
 	return fmt.Errorf("stack: its firewall rule for %s has the numbered ID %s, and CloudFormation cannot rename a rule. "+
-		"Deploy once with other ranges that cover the same addresses, and then with these again; see `quorate manual aws-stack#numbered-firewall-rules`", cidr, id)
+		"Deploy once with other ranges that cover the same addresses, and then with these again; see `quorate manual aws#numbered-firewall-rules`", cidr, id)
 }

@@ -112,7 +112,7 @@ func checkVCPUs(n Needs, f accountFacts) (string, bool) {
 	case fits:
 		effect = "updates and replacements may fail"
 	case sure:
-		effect, instead = "the machines cannot all start", ", or use fewer machines or a smaller --instance-type; see `quorate manual aws-stack#limits-of-a-new-account`"
+		effect, instead = "the machines cannot all start", ", or use fewer machines or a smaller --instance-type; see `quorate manual aws#limits-of-a-new-account`"
 	}
 	return fmt.Sprintf("%s: %s; %s; %s%s", effect, q.is(value), need, q.request(f.region, others+peak), instead), sure
 }
