@@ -78,14 +78,11 @@ func (c Config) WithFound(f Found) Config {
 	if !c.isGiven("client-port") {
 		_, c.ClientPort = locate.HostPort(f.Endpoint)
 	}
-	switch {
-	case c.Host == "localhost":
-		c.ListenHost = cmp.Or(c.ListenHost, "127.0.0.1")
-	case net.ParseIP(c.Host) == nil || !isHere(c.Host):
-		c.ListenHost = cmp.Or(c.ListenHost, f.ListenHost, listen(c.Host, true))
-	default:
-		c.ListenHost = cmp.Or(c.ListenHost, c.Host)
+	isOwnAddress := c.Host == "localhost" || net.ParseIP(c.Host) != nil && isHere(c.Host)
+	if !isOwnAddress {
+		c.ListenHost = cmp.Or(c.ListenHost, f.ListenHost)
 	}
+	c.ListenHost = cmp.Or(c.ListenHost, listen(c.Host, !isOwnAddress))
 	if c.fromKeys(tlsDirKey) && (cluster.IsTLS(f.PeerURL) || !f.Client.Empty()) {
 		c.TLSDir = "" // an adopted etcd keeps its owner's certificates
 	}

@@ -86,7 +86,7 @@ type Config struct {
 type Machine struct {
 	Name       string `env:"QUORATE_NAME" placeholder:"NODE" help:"This node's name, unique in the cluster; it becomes etcd's member name. Default: the instance ID on AWS, this node's host if --peers lists bare hosts, else the host name. A member with data keeps its recorded name if the host name changes."`
 	Host       string `env:"QUORATE_HOST" placeholder:"ADDR" help:"IP address or DNS name, without a port, at which other nodes and clients reach this node. Default: this node's entry in --peers; on AWS, the instance's address. If --peers does not give it, a member with data uses its recorded address, provided that this machine has it."`
-	ListenHost string `env:"QUORATE_LISTEN_HOST" placeholder:"IP" help:"IP address to listen on. Default: --host if that is an IP address; 0.0.0.0 for a DNS name or a public AWS address."`
+	ListenHost string `env:"QUORATE_LISTEN_HOST" placeholder:"IP" help:"IP address to listen on. Default: --host if that is an IP address or localhost; 0.0.0.0 for another DNS name or a public AWS address."`
 	Zone       string `env:"QUORATE_ZONE" placeholder:"ZONE" help:"This node's failure domain; voters are spread across zones. Default: this node's entry in --peers."`
 	DataDir    string `env:"QUORATE_DATA_DIR" default:"/var/lib/quorate" placeholder:"DIR" help:"Directory for this node's persistent state (default ${default})."`
 	ClientPort int    `type:"setting" env:"QUORATE_CLIENT_PORT" default:"2379" placeholder:"PORT" help:"etcd's client port (default ${default})."`

@@ -121,6 +121,15 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
+// An etcd that only this machine could reach, such as Debian's, must not be opened to others by an adoption.
+func TestLoopbackNodeOpensNoPort(t *testing.T) {
+	for _, given := range []string{"--host=localhost", "--host=LocalHost", "--host=127.0.0.1", "--host=::1", "--peers=a=localhost", "--peers=a=http://localhost:2380"} {
+		if c := must(t, "run", "--name=a", given); c.OpenPorts() {
+			t.Errorf("with %s, the node listens on %s", given, c.ListenHost)
+		}
+	}
+}
+
 func TestFlagBeatsEnvironmentBeatsFile(t *testing.T) {
 	path := file(t, "size: 5\nzone: file\ncluster: file\nauto-recover: false\nbackup-interval: 0\n"+
 		"etcd-flags:\n- --snapshot-count=1\n- --a=b c\nclient-port: 4001\n")

@@ -192,6 +192,8 @@ func (c *Config) pathsToURLs(chosen func(path string) bool) {
 
 func listen(host string, translated bool) string {
 	switch {
+	case host == "localhost":
+		return "127.0.0.1"
 	case translated && strings.Contains(host, ":"):
 		return "::"
 	case net.ParseIP(host) == nil || translated:

@@ -110,7 +110,7 @@ func TestDebianToBuiltIn(t *testing.T) {
 		a := s.holdingHosts("a")[0]
 		a.debianEtcd("")
 		a.until(`curl -fs localhost:2379/v3/kv/put -d '{"key": "b2xk", "value": "eWVz"}'`)
-		adoptDebian([]*host{a}, peers, "a=localhost\nlisten-host: 127.0.0.1")
+		adoptDebian([]*host{a}, peers, "a=localhost")
 		a.sh(documented(t, handRunPage, "systemctl mask"))
 		a.runsKept("3.4")
 		a.want("ss -Hltn | grep -e :2378 -e :2379 -e :2380 | grep -vc ' 127.0.0.1:' || true", "0")
