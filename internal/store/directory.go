@@ -145,7 +145,7 @@ func (d *directory) Open(ctx context.Context, key string) (io.ReadCloser, error)
 
 func (d *directory) openFile(key string) (_ *os.File, size int64, _ error) {
 	d.tally.add("read")
-	f, err := os.Open(d.place(key))
+	f, err := os.Open(d.lookUp(key))
 	if err != nil {
 		return nil, 0, d.explain(err)
 	}
@@ -162,7 +162,7 @@ func (d *directory) openFile(key string) (_ *os.File, size int64, _ error) {
 
 func (d *directory) Size(ctx context.Context, key string) (int64, error) {
 	d.tally.add("size")
-	info, err := os.Stat(d.place(key))
+	info, err := os.Stat(d.lookUp(key))
 	switch {
 	case err != nil:
 		return 0, d.explain(err)
@@ -174,7 +174,7 @@ func (d *directory) Size(ctx context.Context, key string) (int64, error) {
 
 func (d *directory) Delete(ctx context.Context, key string) error {
 	d.tally.add("delete")
-	info, err := os.Lstat(d.place(key))
+	info, err := os.Lstat(d.lookUp(key))
 	if err == nil && info.IsDir() {
 		return nil // the beginning of other keys, and no object
 	}

@@ -84,7 +84,7 @@ func (d *directory) last(ctx context.Context, folder string, page func([]Object)
 // scan calls found for each object and folder directly in folder, in no order and without a stat.
 // A folder's key ends with a slash, so it sorts as the keys in it do. Empty pages report progress.
 func (d *directory) scan(ctx context.Context, folder string, page func([]Object), found func(key string)) error {
-	path := d.place(folder)
+	path := d.lookUp(folder)
 	info, err := os.Lstat(path)
 	switch {
 	case err != nil:

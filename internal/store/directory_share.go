@@ -34,6 +34,16 @@ func inherit(path string, isDir bool) {
 	}
 }
 
+// lookUp is place for a request that must see what other machines have written. An NFS client remembers for
+// a minute that a name is absent, which would hide a veto, but it asks the server again when a directory is opened.
+func (d *directory) lookUp(key string) string {
+	path := d.place(key)
+	if parent, err := os.Open(volume.Nearest(filepath.Dir(path))); err == nil { // otherwise the request fails too
+		parent.Close()
+	}
+	return path
+}
+
 // isLocal is a variable because tests cannot mount a share.
 var isLocal = volume.IsLocal
 
