@@ -12,15 +12,23 @@ type words []string
 var (
 	word       = regexp.MustCompile(`[\pL\pN]+`)
 	linkTarget = regexp.MustCompile(`\]\(([^)]*)\)`)
-	ending     = regexp.MustCompile(`^(?:(.{4,}?)(?:ing|ed|es|e|s)|(...)s)$`)
 )
 
 func wordsOf(markdown string) words {
 	all := word.FindAllString(strings.ToLower(linkTarget.ReplaceAllString(markdown, " ")), -1)
 	for i, w := range all {
-		all[i] = ending.ReplaceAllString(w, "$1$2")
+		all[i] = stem(w)
 	}
 	return all
+}
+
+func stem(word string) string {
+	for _, ending := range []string{"ing", "ed", "es", "e", "s"} {
+		if rest, ok := strings.CutSuffix(word, ending); ok && (len(rest) > 3 || len(rest) == 3 && ending == "s") {
+			return rest
+		}
+	}
+	return word
 }
 
 func (ws words) String() string { return " " + strings.Join(ws, " ") + " " }

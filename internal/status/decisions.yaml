@@ -68,7 +68,7 @@
       advice: wait for `--founding-wait`; if it lasts, check that the node can write to the store
     - code: departure_pending
       advice: wait for `--founding-wait`; if it lasts, check that the node can write to the store
-      stop: A majority of the disks is [moved](operate/moving-data.md#all-members-at-once), copied or [reverted](operate/disk-faults.md#reverted-disks), and the original cluster may still run. etcd starts after `--founding-wait` (30 s).
+      stop: A majority of the disks is [moved](operate/disk-faults.md#all-members-at-once), copied or [reverted](operate/disk-faults.md#reverted-disks), and the original cluster may still run. etcd starts after `--founding-wait` (30 s).
     - code: recovery_vetoed
       advice: the cluster is alive elsewhere, so fix the network or `--peers`. A separate cluster needs its own `--store` or `--cluster`. If the cluster has since been lost, run the command that status shows
       stop: It does so on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
@@ -106,10 +106,10 @@
     - code: survivor_backups_unread
       advice: wait while the backups are read; if it lasts, restore access to the store, or [go on without them](backup/recover.md#if-recover-is-refused)
     - code: departure_ledger_unread
-      advice: the disks are moved, copied or reverted; restore access to the store, or [start without it](operate/moving-data.md#while-the-store-is-down)
+      advice: the disks are moved, copied or reverted; restore access to the store, or [start without it](operate/disk-faults.md#while-the-store-is-down)
       stop: The original cluster cannot be asked whether it still runs.
     - code: data_owner_unknown
-      advice: restore access to the store, or [copy the data's metadata too](operate/moving-data.md#what-to-copy)
+      advice: restore access to the store, or [copy the data's metadata too](operate/disk-faults.md#what-to-copy)
       stop: The data lacks quorate's metadata, so it may be another cluster's. The wait ends when the store or the leader answers.
     - code: later_epoch_ledger_unread
       advice: a newer epoch exists; restore this node's access to the store, or give it [the new store](reference/rare-incidents.md#the-store-is-lost-with-a-majority)
@@ -122,7 +122,7 @@
     - code: copy_unanswered
       advice: repair the second store, or go on without it with `quorate recover`; writes that only it holds become lost writes. If [the two stores' logs differ](backup/second-store.md#when-a-store-fails), add `--from-copy`
       loses_data: true
-      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
+      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/disk-faults.md#while-the-store-is-down).
     - code: copy_has_later_epoch
       advice: if a drill wrote that epoch, use another `--backup-copy`; if the first store has lost it, run [`quorate recover --from-copy`](backup/second-store.md#take-over)
       loses_data: true
@@ -130,9 +130,9 @@
     - code: ledger_is_copy
       advice: "`--store` names a second store, which may be out of date; correct it, or accept that with `quorate recover`"
       loses_data: true
-      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
+      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/disk-faults.md#while-the-store-is-down).
     - code: epoch_overtaken
-      advice: each store has started an epoch of its own; keep this node's data, and [choose which epoch goes on](design/two-stores.md#an-overtaken-epoch)
+      advice: each store has started an epoch of its own; keep this node's data, and [choose which epoch goes on](backup/second-store.md#an-overtaken-epoch)
       stop: The old data would be a second cluster.
 
 - title: Something else holds up a recovery
@@ -203,9 +203,9 @@
       advice: a backup or [part of the log](reference/rare-incidents.md#the-stored-log-is-damaged) is missing; put it back, or accept the loss with `quorate recover --backup KEY`
       loses_data: true
     - code: no_common_etcd
-      advice: give a majority of the nodes the same minor [version of etcd](operate/etcd-upgrades.md#the-version-of-a-new-epoch) in `--etcd`
+      advice: give a majority of the nodes the same minor [version of etcd](operate/rolling-restarts.md#which-version-starts) in `--etcd`
     - code: epoch_etcd_missing
-      advice: give the node the [etcd version](operate/etcd-upgrades.md#the-version-of-a-new-epoch) that status names
+      advice: give the node the [etcd version](operate/rolling-restarts.md#which-version-starts) that status names
     - code: restore_failed
       advice: find a good backup with `quorate backup verify --all`, then run `quorate recover --backup KEY`
       loses_data: true
@@ -291,7 +291,7 @@
     - code: peer_unmanaged_etcd
       advice: "[adopt that etcd](migrate/hand-run-etcd.md#adopt-the-running-cluster), or remove it from `--peers`"
     - code: unused_etcd_data
-      advice: "[import the data or move it away](backup/import-and-export.md#start-from-an-old-data-directory)"
+      advice: "[import the data or move it away](backup/restore.md#start-from-an-old-data-directory)"
     - code: ledger_lost
       advice: see [The ledger is lost](reference/rare-incidents.md#the-ledger-is-lost)
 
@@ -320,7 +320,7 @@
       advice: correct `--cluster`, `--store` or `--data-dir`, or `--peers` if it lists another cluster; otherwise move the data away
       stop: Clients would get the other cluster's keys.
     - code: leader_not_followed
-      advice: check port 2380 and the peer certificates; after a [disk revert](design/reverted-disks.md#a-revert-that-is-found-late), stop the agent, move the data to a safe place and start it again
+      advice: check port 2380 and the peer certificates; after a [disk revert](operate/disk-faults.md#a-revert-that-is-found-late), stop the agent, move the data to a safe place and start it again
     - code: unmanaged_etcd_down
       advice: start the old etcd, or set `--etcd-data-dir`
       stop: An empty member would forget its votes.
@@ -340,7 +340,7 @@
       advice: start etcd with the tool that runs it
       stop: Something else runs this etcd. The agent [only backs it up](start/beside-etcd.md), or has not adopted it since.
     - code: change_voter_slow
-      advice: repair the [slow member](design/slow-member-rules.md#what-waits-for-a-slow-member), or remove it first by running `quorate leave` on the slow member's machine
+      advice: repair the [slow member](operate/maintenance.md#slow-members), or remove it first by running `quorate leave` on the slow member's machine
     - code: removal_risks_quorum
       advice: bring another voter back first
     - code: shrink_risks_quorum
@@ -395,9 +395,9 @@
     - code: replace_risks_quorum
       advice: repair the unhealthy voters
     - code: no_joinable_version
-      advice: give the node the cluster's [etcd version](design/etcd-versions.md#which-version-starts)
+      advice: give the node the cluster's [etcd version](operate/rolling-restarts.md#which-version-starts)
     - code: joiner_version_unfit
-      advice: give the node the cluster's [etcd version](design/etcd-versions.md#which-version-starts)
+      advice: give the node the cluster's [etcd version](operate/rolling-restarts.md#which-version-starts)
     - code: join_needs_tls
       advice: give the node the members' [TLS settings](configure/tls.md)
     - code: leader_agent_unresponsive
@@ -466,11 +466,11 @@
     - code: restart_agent_unresponsive
       advice: this node waits for another member; repair the one that status names
     - code: restart_voter_slow
-      advice: the slow member restarts first; if it stays slow, repair it, or start an agent on another machine, which [replaces it](operate/slow-members.md#when-a-member-stays-slow)
+      advice: the slow member restarts first; if it stays slow, repair it, or start an agent on another machine, which [replaces it](operate/maintenance.md#slow-members)
     - code: restart_ca_step_missing
       advice: complete the step of the [CA replacement](configure/tls.md#replace-the-ca) that status names
     - code: restart_ca_awaited
-      advice: give the named members their [new CA and certificate](reference/tls-details.md#in-one-step), and check that their agents run
+      advice: give the named members their [new CA and certificate](configure/tls.md#in-one-step), and check that their agents run
     - code: restart_hashes_differ
       advice: the members' data differs; follow the leader's code under [etcd alarms](runbook.md#etcd-alarms)
     - code: restart_member_corrupt
@@ -484,11 +484,11 @@
     - code: restart_version_missing
       advice: add the version to that node's `--etcd` directory
     - code: restart_data_unready
-      advice: see [what is refused](operate/etcd-upgrades.md#what-is-refused)
+      advice: see [what is refused](operate/rolling-restarts.md#what-is-refused)
     - code: restart_voter_data_unready
-      advice: see [what is refused](operate/etcd-upgrades.md#what-is-refused)
+      advice: see [what is refused](operate/rolling-restarts.md#what-is-refused)
     - code: upgrade_blocked
-      advice: see [what is refused](operate/etcd-upgrades.md#what-is-refused)
+      advice: see [what is refused](operate/rolling-restarts.md#what-is-refused)
     - code: roll_member_failed
       advice: read the cause in status, fix it and order the restart again
     - code: restart_voter_failed
@@ -692,7 +692,7 @@
     - code: all_disks_lost
     - code: authorization_expired
     - code: copy_unread
-      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
+      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/disk-faults.md#while-the-store-is-down).
     - code: damaged_awaits_removal
       stop: "[Damaged data](operate/disk-faults.md#damaged-data) could serve wrong keys, so the member is replaced."
     - code: damaged_given_up

@@ -164,7 +164,7 @@ var backupEntries = []entry{{
 	code:     CodeEtcdUnsupported,
 	when:     onNodes(Node.whyTooOld),
 	meaning:  "a member's etcd is older than 3.4, so its backups may not restore",
-	section:  "operate/etcd-upgrades.md",
+	section:  "operate/rolling-restarts.md#upgrade-etcd",
 	summary:  "etcd on {nodes} is too old for quorate.",
 	effect:   "The backups that quorate takes may not restore. {clients}",
 	steps:    fixed{restarting("Upgrade etcd, one minor version at a time."), say("Until then, take snapshots of your own with that version's etcdctl.")},
@@ -182,7 +182,7 @@ var backupEntries = []entry{{
 }, {
 	code:     CodeRestoreTestFailing,
 	when:     firstReported(func(r *cluster.Report) string { return r.Untested }),
-	meaning:  "restore tests cannot finish, or lack [space or memory](backup/space.md)",
+	meaning:  "restore tests cannot finish, or lack [space or memory](backup/backups.md#space-and-memory)",
 	summary:  "The automatic restore tests cannot finish on {nodes}.",
 	effect:   "No damage has been found, but nothing shows that the recent backups can be restored. {clients}",
 	steps:    fixed{verify("Fix the cause above, then repeat the restore test:")},

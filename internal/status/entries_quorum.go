@@ -68,7 +68,7 @@ var quorumEntries = []entry{{
 }, {
 	code:     CodeNotBackedUp,
 	meaning:  "with `--backup-only`, an agent's etcd is down or cannot be read, or there is no snapshot yet",
-	section:  "reference/backup-only-limits.md#status",
+	section:  "backup/setup.md#status",
 	summary:  "A problem on {nodes} keeps its agent from backing up etcd.",
 	effect:   "New writes may not be backed up. {clients}",
 	steps:    fixed{watch("Fix the cause above. Backups then continue by themselves. Follow it:")},

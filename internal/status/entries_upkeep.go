@@ -96,7 +96,7 @@ var upkeepEntries = []entry{{
 	code:    "dns_failing",
 	when:    onNodes(func(n Node) string { return n.DNSError }),
 	meaning: "the DNS records cannot be updated; `nodes[].dns_error` has the cause, and `quorate dns plan` shows the changes",
-	section: "configure/dns.md#commands",
+	section: "configure/discovery.md#publish-dns-records",
 	summary: "The agent on {nodes} cannot update the cluster's DNS records.",
 	effect:  "If members change, clients that use those names may be sent to the wrong machines. The data is not affected.",
 	steps:   fixed{watch("Fix that agent's access to the DNS provider. It then updates the records by itself. Follow it:")},

@@ -25,7 +25,7 @@ func etcdChange(reports []cluster.Report, epoch cluster.Epoch) string {
 		if epoch == 1 {
 			cause = "import"
 		}
-		return fmt.Sprintf("the %s that began epoch %d changed etcd from %s to %s, because too few nodes had %[3]s; see `quorate manual etcd-upgrades`",
+		return fmt.Sprintf("the %s that began epoch %d changed etcd from %s to %s, because too few nodes had %[3]s; see `quorate manual rolling-restarts#upgrade-etcd`",
 			cause, epoch, from.MinorString(), to.MinorString())
 	}
 	return ""

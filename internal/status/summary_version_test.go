@@ -13,7 +13,7 @@ func TestEtcdChanged(t *testing.T) {
 			Seed: cluster.Seed{Etcd: cluster.Version{Major: 3, Minor: from, Patch: 23}}, EtcdVersions: []cluster.Version{{Major: 3, Minor: to}}}}
 	}
 	unrecorded := cluster.Report{Cluster: "c", Charter: &cluster.Charter{Epoch: 2}}
-	const change = " changed etcd from 3.4 to 3.6, because too few nodes had 3.4; see `quorate manual etcd-upgrades`"
+	const change = " changed etcd from 3.4 to 3.6, because too few nodes had 3.4; see `quorate manual rolling-restarts#upgrade-etcd`"
 	for name, c := range map[string]struct {
 		reports []cluster.Report
 		want    string

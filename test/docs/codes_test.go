@@ -19,7 +19,7 @@ func TestOutagePagesNameRealCodes(t *testing.T) {
 	for _, code := range plan.Codes() {
 		codes = append(codes, string(code))
 	}
-	for _, page := range []string{reference, "docs/runbook.md", "docs/reference/rare-incidents.md", "docs/operate/disk-faults.md", "docs/operate/maintenance.md"} {
+	for _, page := range []string{reference, "docs/runbook.md", "docs/reference/rare-incidents.md", "docs/operate/disk-faults.md"} {
 		for _, code := range find("`([a-z]+(?:_[a-z]+)+)`", read(t, page)) {
 			if !slices.Contains(codes, code) && code != "quorate_decisions_total" {
 				t.Errorf("%s names %s: there is no such code", page, code)

@@ -22,6 +22,7 @@ var etcdLogs = []string{
 	`panic: tocommit(9) is out of range [lastIndex(3)]. Was the raft log corrupted, truncated, or lost?`,
 	`member 8e9e05c52164694d has already been bootstrapped`,
 	`request cluster ID mismatch (got a1b2 want c3d4)`,
+	`memberID:13803658152347727308 alarm:NOSPACE`,
 	`wal: crc mismatch`,
 	`walpb: crc mismatch: expected crc: 4ddc3f9e computed: 7b1a0c55`,
 }
@@ -48,7 +49,7 @@ func listedMessages(t *testing.T) []string {
 
 // TestPastedMessages: a message, bare or in a line of a log, finds its own row and one section.
 func TestPastedMessages(t *testing.T) {
-	for _, message := range slices.Concat(etcdMessages(), listedMessages(t), []string{"request is too large", "database space exceeded"}) {
+	for _, message := range slices.Concat(etcdMessages(), listedMessages(t), []string{"request is too large", "database space exceeded", "NOSPACE"}) {
 		for _, pasted := range []string{message, strings.ToUpper(message), "Jan 09 10:00:01 a etcd[811]: Error: " + message + "\n"} {
 			found := docs.Embedded().Search(pasted)
 			if len(found) != 1 || found[0].Anchor != "find-by-message" {

@@ -56,8 +56,7 @@ func TestOperatorsSearches(t *testing.T) {
 		"deleted namespace":   {"backup/undelete.md#you-deleted-a-namespace-or-another-object"},
 		"lost control plane":  {"backup/restore-kubernetes.md#a-lost-control-plane"},
 		"connect application": {"clients.md"},
-		"s3 cost":             {"configure/object-stores.md#cost"},
-		"NOSPACE":             {"runbook.md#etcd-alarms"},
+		"s3 cost":             {"configure/object-stores.md"},
 	} {
 		var got []string
 		for _, s := range docs.Embedded().Search(query) {
