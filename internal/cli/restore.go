@@ -30,7 +30,7 @@ type restoreCmd struct {
 	To             string  `aliases:"etcd-data-dir" placeholder:"DIR" help:"Data directory to create; it must be missing or empty. With several members and no --name, each gets DIR/NAME. With --in-place, or if the agent found etcd there: the data directory to replace."`
 	WALDir         string  `name:"wal-dir" placeholder:"DIR" help:"With --in-place: etcd's separate WAL directory, if no agent has recorded it."`
 	At             *point  `placeholder:"REVISION|TIME|index=N" help:"Restore up to a revision, a time (2026-01-31T12:00:00Z, or 10m ago), a Raft index, or the name given to backup create --keep. history=EPOCH/N selects the end of an abandoned history or an earlier epoch, and history=EPOCH/N@REVISION a point in it. Default: latest, which is everything stored."`
-	From           string  `placeholder:"DIR" help:"With --in-place: restore the quarantined data in this directory instead of a backup, with every write in its WAL. A restore in place prints this as the way back."`
+	From           string  `placeholder:"DIR" help:"With --in-place: restore the data in this directory, quarantined or etcd's own, instead of a backup, with every write in its WAL. A restore in place prints this as the way back."`
 	Name           string  `placeholder:"NAME" help:"Create only this member's data directory."`
 	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default}; with --in-place, the recorded members)."`
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`

@@ -212,12 +212,27 @@ func (c restoreCommands) back(r restore.Replacement, w restore.WayBack) []string
 	if w.At != "" {
 		source = "--at " + w.At
 	}
-	command := c.restore(r, source, r.Self.Name) + " --allow-old-auth"
+	flags := " --allow-old-auth"
 	if w.Bump > 0 {
-		command += flagText("bump", w.Bump)
+		flags += flagText("bump", w.Bump)
 	}
+	return []string{c.here(r, source, flags)}
+}
+
+// keepOrGiveUp offers both ways on from a restore.UnstoredError.
+func (c restoreCommands) keepOrGiveUp(r restore.Replacement) string {
+	text := "To keep them, restore this member's data:\n    " + c.here(r, "--from "+human.ShellWord(r.DataDir), c.identity+c.state) +
+		"\nTo give them up, restore the stored state:\n    " + c.here(r, "--at "+human.ShellWord(restore.FixedPoint(r.Plan)), c.identity+c.state)
+	if len(r.Members) > 1 {
+		text += "\nIf other members still have their data, compare with --dry-run there. Begin on the one whose log has the highest term, and then index."
+	}
+	return text
+}
+
+// here returns a command for this member.
+func (c restoreCommands) here(r restore.Replacement, source, flags string) string {
 	if r.Name == "" { // no agent has recorded the store
-		command += c.store
+		flags += c.store
 	}
-	return []string{command + placeFlags(r, r.Self.Name)}
+	return c.restore(r, source, r.Self.Name) + flags + placeFlags(r, r.Self.Name)
 }

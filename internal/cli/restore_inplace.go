@@ -88,6 +88,9 @@ func (c *restoreCmd) runInPlace(ctx context.Context, k *kong.Context, job *resto
 	if errors.Is(err, restore.ErrRunning) {
 		return fmt.Errorf("%w\n%s", err, strings.TrimSuffix(talk.howToStop(), "\n"))
 	}
+	if unstored, is := errors.AsType[*restore.UnstoredError](err); is {
+		return fmt.Errorf("%w\n%s", err, talk.commands.keepOrGiveUp(unstored.Replacement))
+	}
 	return withOtherClusters(ctx, c.Place, err)
 }
 

@@ -2,11 +2,12 @@ package etcd
 
 import "github.com/quorate/quorate/internal/cluster"
 
-// WALMember says whose WAL a directory holds, and the term of its last entry.
+// WALMember says whose WAL a directory holds, and the term and index of its last entry.
 type WALMember struct {
 	ClusterID cluster.ClusterID
 	MemberID  cluster.MemberID
 	Term      uint64
+	Index     uint64
 }
 
 // ReadWALMember returns the zero value if the directory has no readable WAL.
@@ -16,5 +17,5 @@ func ReadWALMember(walDir string) WALMember {
 	if err != nil {
 		return WALMember{}
 	}
-	return WALMember{cluster.ClusterID(end.clusterID), cluster.MemberID(end.memberID), end.last().Term}
+	return WALMember{cluster.ClusterID(end.clusterID), cluster.MemberID(end.memberID), end.last().Term, end.last().Index}
 }

@@ -72,12 +72,16 @@ func (c *Job) storedEnd(ctx context.Context, st *archive.Archive, id cluster.Clu
 
 // planFrom checks the directory From. It returns a plan that only describes that data, and its storedEnd.
 func (c *Job) planFrom(ctx context.Context, st *archive.Archive, site Site) (p, stored replay.Plan, err error) {
-	if wal := datadir.ToWALDir(c.From); SamePath(wal, site.walDir()) {
+	if own, wal := site.ownData(), datadir.ToWALDir(c.From); SamePath(c.From, site.DataDir) && own.Term > restoredTerm {
+		c.from = own
+	} else if SamePath(wal, site.walDir()) {
 		return p, stored, input.Bad(fmt.Errorf("from: %s is etcd's current WAL; give a quarantined directory, and link its member/wal to its own WAL directory", wal))
+	} else {
+		c.from = oldData{c.From, wal, etcd.ReadWALMember(wal)}
 	}
-	db, err := os.Stat(datadir.ToBackendFileName(c.From))
-	if c.from = etcd.ReadDisk(c.From, c.From); err != nil || c.from.State != cluster.DiskData {
-		return p, stored, input.Bad(fmt.Errorf("from: %s holds no data of etcd that can be read: %s", c.From, cmp.Or(c.from.Detail, fmt.Sprint(err))))
+	db, err := os.Stat(datadir.ToBackendFileName(c.from.dir))
+	if err != nil || c.from.ClusterID == 0 {
+		return p, stored, input.Bad(fmt.Errorf("from: %s holds no data of etcd that can be read: %s", c.From, cmp.Or(etcd.ReadDisk(c.From, c.From).Detail, fmt.Sprint(err))))
 	}
 	if err := c.readSince(ctx, st, p); err != nil {
 		return p, stored, err
@@ -91,11 +95,11 @@ func (c *Job) planFrom(ctx context.Context, st *archive.Archive, site Site) (p, 
 func (c *Job) stageFrom(ctx context.Context, p replay.Plan, work string, to Output) (_ Result, err error) {
 	defer failure.During(&err, "restoring from "+c.From)
 	began, copied, r := time.Now(), filepath.Join(work, c.Name+".old"), replay.Result{Plan: p}
-	wal, err := raftlog.ReadStopped(datadir.ToWALDir(c.From))
+	wal, err := raftlog.ReadStopped(c.from.wal)
 	if err = errors.Join(err, os.MkdirAll(datadir.ToMemberDir(copied), 0o700)); err != nil {
 		return Result{}, err
 	}
-	if err := etcd.CopyDir(datadir.ToSnapDir(copied), datadir.ToSnapDir(c.From)); err != nil {
+	if err := etcd.CopyDir(datadir.ToSnapDir(copied), datadir.ToSnapDir(c.from.dir)); err != nil {
 		return Result{}, err
 	}
 	if err := replay.ApplyWAL(ctx, datadir.ToBackendFileName(copied), p.Base.Etcd, wal, c.from.Index); err != nil {

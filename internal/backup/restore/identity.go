@@ -100,9 +100,11 @@ func (c *Job) idsOf(id identity) (ids etcd.WALMember) {
 	return etcd.WALMember{ClusterID: cluster.ClusterID(all.ID()), MemberID: cluster.MemberID(all.MemberByName(c.Name).ID)}
 }
 
+// restoredTerm is that of restored data on which etcd has not run. No leader has it.
+const restoredTerm = 1
+
 // hasRun reports that this machine's member has taken part in a cluster under those IDs.
 func (s since) hasRun(ids etcd.WALMember) bool {
-	const restoredTerm = 1 // no leader has it
 	listed, _ := cluster.ByID(s.stored.list.Members, ids.MemberID)
 	return s.old.ClusterID == ids.ClusterID && s.old.Term > restoredTerm || len(listed.ClientURLs) > 0
 }

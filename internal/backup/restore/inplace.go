@@ -111,6 +111,11 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	if err := c.describe(ctx, st, &r); err != nil {
 		return err
 	}
+	if wantsNewest := c.From == "" && c.cut == (replay.Cut{}); wantsNewest && !r.Running {
+		if err := r.checkUnstored(ctx, st); err != nil {
+			return err
+		}
+	}
 	if err := site.checkSpace(r.Plan); err != nil {
 		return err
 	}
@@ -291,6 +296,9 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 		return err
 	}
 	done.Quarantine = r.kept(x.name)
+	if SamePath(r.From, r.DataDir) { // the other members need a copy of what was there
+		r.From = done.Quarantine.DataDir
+	}
 	done.Undo = c.wayBack(ctx, st, done.Quarantine.DataDir, first)
 	if interrupted != "" && interrupted != x.name {
 		done.UndoInterrupted = c.wayBack(ctx, st, r.kept(interrupted).DataDir, first)

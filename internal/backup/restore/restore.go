@@ -21,7 +21,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -47,8 +46,8 @@ type Job struct {
 	members types.URLsMap
 	inPlace bool
 	since   since
-	settled identity     // zero until the database is restored
-	from    cluster.Disk // what From holds
+	settled identity // zero until the database is restored
+	from    oldData  // what From holds
 	// lastWrite names From's last write. It keeps logs apart that differ and reach the same revision.
 	lastWrite string
 }

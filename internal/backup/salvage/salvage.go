@@ -7,6 +7,7 @@
 package salvage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ var (
 // Data is a quarantined data directory.
 type Data struct {
 	Dir       string
+	WALDir    string // empty: the one in Dir
 	Node      string
 	Nonce     string // the same in each attempt, so that an upload resumes
 	Epoch     cluster.Epoch
@@ -68,8 +70,8 @@ type Uploader struct {
 // Read reads the directory, and changes nothing in it.
 func Read(a *archive.Archive, d Data) *Uploader {
 	u := &Uploader{Data: d, archive: a}
-	u.wal, _ = raftlog.ReadStopped(datadir.ToWALDir(d.Dir)) // the database may do without it
-	u.applied, u.revision, _ = etcd.Position(d.Dir)         // and the WAL without the database
+	u.wal, _ = raftlog.ReadStopped(cmp.Or(d.WALDir, datadir.ToWALDir(d.Dir))) // the database may do without it
+	u.applied, u.revision, _ = etcd.Position(d.Dir)                           // and the WAL without the database
 	for _, f := range d.Fatal {
 		u.wal.Ignore(f)
 	}

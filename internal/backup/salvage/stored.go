@@ -31,6 +31,11 @@ func (u *Uploader) Stored(ctx context.Context) (bool, error) {
 	return false, err
 }
 
+// CanAddTo reports that the database can be read, and that the data has a write in its WAL or a later revision than b.
+func (u *Uploader) CanAddTo(b cluster.Backup) bool {
+	return u.revision > 0 && (u.last > 0 || u.revision > b.Revision)
+}
+
 // Diverged reports whether a committed write of the data differs from the stored log, and agrees with
 // no stored history. Terms and indexes then say nothing about what is lost: reverted disks reuse them.
 func (u *Uploader) Diverged(ctx context.Context) (differs bool, err error) {
