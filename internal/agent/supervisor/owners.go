@@ -7,13 +7,17 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 )
 
 // ObserveOwners is Observe for an etcd that someone else runs. It only asks etcd, and reads its WAL.
 func (sv *Supervisor) ObserveOwners(ctx context.Context, now time.Time) Facts {
-	sv.foreign = sv.Latest().Observation.Etcd.Known() || sv.Launcher.Listens(ctx, sv.ClientURL())
+	// A slow etcd keeps its last state without answering, so only its port shows that it has exited.
+	last := sv.Latest().Observation
+	wasWell := last.Etcd.Known() && !last.Etcd.Value().Slow && last.Disk.State != cluster.DiskElsewhere
+	sv.foreign = wasWell || sv.Launcher.Listens(ctx, sv.ClientURL())
 	f := Facts{Process: plan.Process{Running: sv.foreign, Foreign: sv.foreign}}
 	sv.observeEtcd(ctx, now, &f)
 	f.Disk, f.Local = sv.disks.Read(), sv.local
