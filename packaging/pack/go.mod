@@ -2,6 +2,8 @@ module github.com/quorate/quorate/packaging/pack
 
 go 1.27.4
 
+toolchain go1.27.5
+
 require (
 	github.com/CycloneDX/cyclonedx-go v0.12.0
 	github.com/Masterminds/semver/v3 v3.5.0
