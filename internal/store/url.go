@@ -57,10 +57,13 @@ var parameters = map[string]map[string]bool{
 // is only unavailable, so that it does not keep a member's etcd down.
 func Validate(rawURL string) error {
 	at, err := parse(rawURL)
-	if err != nil {
-		return err
+	if err == nil {
+		err = input.Unavailable(at.unusable())
 	}
-	return input.Unavailable(at.unusable())
+	if err != nil && backblaze.MatchString(rawURL) {
+		return fmt.Errorf("%w. Backblaze B2 has no conditional writes, so it can only be the second store (--backup-copy)", err)
+	}
+	return err
 }
 
 // HasEndpointLogin reports that the store's ?endpoint= has a user or a password.

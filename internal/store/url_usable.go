@@ -28,6 +28,9 @@ var serviceHost = regexp.MustCompile(`(?i)^(?:(.+)\.)?(?:` + strings.Join([]stri
 	`s3\.[a-z]{2}-[a-z]{3}\.scw\.cloud`,
 }, "|") + `)(?::443)?$`)
 
+// backblaze matches an address of Backblaze B2, as its console and other programs write it.
+var backblaze = regexp.MustCompile(`(?i)^b2:|\.backblazeb2\.com`)
+
 // isService reports that host is a provider's storage service, with no bucket in front.
 func isService(host string) bool {
 	m := serviceHost.FindStringSubmatch(host)

@@ -136,3 +136,18 @@ func TestUnusableAddressStopsNoMember(t *testing.T) {
 		t.Errorf("status would say %v", err)
 	}
 }
+
+// TestBackblazeIsOnlyASecondStore: whoever corrects the address must not expect it to work as --store.
+func TestBackblazeIsOnlyASecondStore(t *testing.T) {
+	withoutEndpoint(t)
+	const host = "s3.us-west-004.backblazeb2.com"
+	for raw, isB2 := range map[string]bool{"b2:bkt/a": true, "b2://bkt": true, "https://bkt." + host: true, "s3://" + host + "/bkt": true,
+		"s3://bkt?endpoint=" + host: true, "https://bkt.s3.wasabisys.com": false} {
+		if err := Validate(raw); err == nil || strings.Contains(err.Error(), "only be the second store") != isB2 {
+			t.Errorf("%s: %v", raw, err)
+		}
+	}
+	if err := Validate("s3://bkt?endpoint=https://" + host); err != nil {
+		t.Errorf("as a second store: %v", err)
+	}
+}
