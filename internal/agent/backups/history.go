@@ -32,6 +32,7 @@ type divergence struct {
 	epoch  cluster.Epoch
 	member cluster.MemberID
 	history.Result
+	storedUntil time.Time // the end of that history
 }
 
 // appliesTo reports that the difference is of this member and epoch. d may be nil.
@@ -108,7 +109,8 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	if err := bs.abandon(ctx, o, epoch, r.History); err != nil {
 		return 0, cluster.Fork{}, err
 	}
-	if old := bs.histories.diverged.Swap(&divergence{epoch, o.Etcd.Value().MemberID, r}); old == nil || old.epoch != epoch || old.History != r.History {
+	end := slices.MaxFunc([]time.Time{tip.Snapshot.At, tip.Segment.To}, time.Time.Compare)
+	if old := bs.histories.diverged.Swap(&divergence{epoch, o.Etcd.Value().MemberID, r, end}); old == nil || old.epoch != epoch || old.History != r.History {
 		bs.Log.Error("the cluster's history has diverged from the stored one, as after a disk revert; a full snapshot starts a new history",
 			"reason", r.Diverged, "restore_abandoned_with", fmt.Sprintf("--at history=%d/%d", epoch, r.History))
 		bs.Wake()
@@ -160,7 +162,7 @@ func (bs *Backups) divergedNow(o plan.Observation) string {
 	if !d.appliesTo(backupEpoch(o), o.Etcd.Value()) || !node.Leads(o) || o.Stored.Epoch == d.epoch && o.Stored.History > d.History {
 		return ""
 	}
-	return d.Diverged
+	return "the backups hold writes until " + d.storedUntil.UTC().Format(time.RFC3339) + ", and the cluster's data does not continue from those"
 }
 
 // forkCheck is the last comparison of the WAL with the first entries of the current history.

@@ -3,7 +3,6 @@ package storewatch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -163,20 +162,19 @@ func (w *Watcher) miss(ctx context.Context, witness plan.Witness) error {
 	if err != nil {
 		return err
 	}
-	var full cluster.Stored
+	var full cluster.Backup
 	if len(all) > 0 {
-		full = all[0].Stored()
+		full = all[0]
 	}
 	if gone, err := w.hasGone(ctx, witness.Key); err != nil || !gone {
 		return err
 	}
 	defer w.Ledger.Recheck()      // an emptied store has lost the ledger too
 	w.setCatalog(ctx, epoch, all) // retention goes by what is there
-	if witness.Outlived(full) {
+	if witness.Outlived(full.Stored()) {
 		w.Log.Warn("an object has disappeared from the store, but a full snapshot holds its data", "key", witness.Key)
 		return nil
 	}
-	w.lack(fmt.Sprintf("the store has lost %s: the newest full snapshot reaches epoch %d, index %d, and the log once reached epoch %d, index %d: is it an old copy?",
-		witness.Key, full.Epoch, full.Index, before.Epoch, before.Index), before)
+	w.lack("the store has lost "+witness.Key+", and "+describeEnd("snapshot", full.At), before)
 	return nil
 }

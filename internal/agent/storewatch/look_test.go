@@ -165,7 +165,7 @@ func TestCompared(t *testing.T) {
 		}
 		keeps(b, cluster.LogEnd{Epoch: 1, Chain: 1, Number: 2, Index: 20, Term: 1, SHA256: "5ha"}) // somebody had stored that
 		time.Sleep(time.Minute)
-		if !b.Compared() || !strings.Contains(lacking(b), "index 5, and once reached epoch 1, index 20") {
+		if !b.Compared() || !strings.Contains(lacking(b), "the newest backup is from 2026-01-01T00:00:00Z, but the store once held later writes") || b.memory.owed.Index != 20 {
 			t.Errorf("it has not told that the store lacks something: %q", lacking(b))
 		}
 	})

@@ -2,7 +2,6 @@ package storewatch
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -174,8 +173,9 @@ func (w *Watcher) keepStored(now time.Time) {
 // is again as new as it was.
 func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all []cluster.Backup) error {
 	var now cluster.Stored
+	var until time.Time
 	if len(all) > 0 {
-		now = all[0].Stored()
+		now, until = all[0].Stored(), all[0].At
 	}
 	// The log restores nothing without a snapshot.
 	allVanished := len(all) == 0 && !w.Backups.VanishedAt().IsZero()
@@ -184,7 +184,9 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		if err != nil && !archive.IsDamage(err) {
 			return err
 		}
-		now = now.Farther(end.Stored())
+		if !now.Covers(end.Stored()) {
+			now, until = end.Stored(), end.At
+		}
 	}
 	if now.Covers(before) {
 		return nil
@@ -193,9 +195,16 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		w.refill(former, before)
 		return nil
 	}
-	why := fmt.Sprintf("the newest backup in the store reaches epoch %d, index %d, and once reached epoch %d, index %d: is it an old copy?", now.Epoch, now.Index, before.Epoch, before.Index)
-	w.lack(why, before)
+	w.lack(describeEnd("backup", until)+", but the store once held later writes", before)
 	return nil
+}
+
+// describeEnd says how recent the newest object of that kind is. Its time is zero if there is none.
+func describeEnd(kind string, at time.Time) string {
+	if at.IsZero() {
+		return "no " + kind + " is left"
+	}
+	return "the newest " + kind + " is from " + at.UTC().Format(time.RFC3339)
 }
 
 // lack tells that the store lacks what was stored in it, and has it made up for.
@@ -205,6 +214,6 @@ func (w *Watcher) lack(why string, was cluster.Stored) {
 		return
 	}
 	w.memory.lack(why, was)
-	w.Log.Error("the store has lost backups or log segments; taking a new full snapshot", "why", why)
+	w.Log.Error("the store has lost backups or log segments; taking a new full snapshot", "why", why, "once_reached", was)
 	w.Backups.RestartLog("the store lacks what was stored in it")
 }

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,12 +58,14 @@ func (sv *Supervisor) tryNewClient(ctx context.Context, connect func(context.Con
 func connectFailure(err error) string {
 	var op *net.OpError
 	switch {
+	case tlsfiles.Failure(err) != "":
+		return tlsfiles.Failure(err) + "; check this member's certificate and TLS settings"
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Sprintf("a new connection gets no response within %s; check its limit of open files, and the firewall", connectLimit)
+		return fmt.Sprintf("a new connection gets no response within %s; check the firewall, and raise etcd's limit of open files if clients have used it up", connectLimit)
 	case errors.As(err, &op):
-		return cmp.Or(tlsfiles.Failure(err), op.Err.Error())
+		return op.Err.Error() + "; check the firewall on its client port"
 	}
-	return cmp.Or(tlsfiles.Failure(err), err.Error())
+	return err.Error()
 }
 
 // Refusal says why new clients cannot connect to our etcd, or returns "". Any goroutine may call it.
