@@ -52,8 +52,13 @@ func (c *doctorCmd) askAgent(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
-	if own, found := config.OwnAgent(); found && settings.AgentFiles().Empty() {
+	switch own, isBackupOnly := config.OwnAgent(); {
+	case !settings.AgentFiles().Empty():
+	case isBackupOnly:
 		settings = own
+	case (c.File == "" || isSystemFile(c.File)) && defaultAgent().Exists(): // this machine's agent may have its keys from a flag
+		settings, _ = settings.CompletedBy(defaultAgent()) // without them, the request says what is missing
+		settings.AgentPort = c.AgentPort
 	}
 	raw, err := withProgress(to.err, "the agent is checking its machine", func() (json.RawMessage, error) {
 		return fetch(ctx, targetOf(settings, c.Agent, doctorLimit), (*control.Client).Doctor)

@@ -63,7 +63,8 @@ func Judge(f Facts) []Check {
 		return append(out, disk(f.Disk)...) // nothing told where all else is
 	}
 	add("configuration", Go, "accepted", "")
-	out = slices.Concat(out, []Check{f.Node.files()}, disk(f.Disk), quota(f.Disk), slice.Map(f.Ports, port))
+	out = append(out, unless(f.Node.Files, Check{"files", Go, "usable by " + cmp.Or(f.Node.User, "this user"), ""}, "not usable"))
+	out = slices.Concat(out, disk(f.Disk), quota(f.Disk), slice.Map(f.Ports, port))
 	if f.Blocked != "" {
 		add("peer port", NoGo, "unreachable for other members", f.Blocked+"; check the firewall")
 	}
@@ -86,7 +87,8 @@ func Judge(f Facts) []Check {
 	for _, err := range f.Refused {
 		add("certificate's use", NoGo, "other nodes will reject it", err.Error())
 	}
-	return append(out, f.Node.agent()) // last: what it finds often follows from the checks above
+	// Last: what it finds often follows from the checks above.
+	return append(out, unless(f.Node.Start, Check{"agent", Go, "nothing keeps it from serving", ""}, "cannot start or serve"))
 }
 
 // Fit says that nothing is a no-go.

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,14 +16,6 @@ type Node struct {
 	Backups error
 	Copy    *Store
 	Copied  Copy
-}
-
-func (n Node) files() Check {
-	return unless(n.Files, Check{"files", Go, "usable by " + cmp.Or(n.User, "this user"), ""}, "not usable")
-}
-
-func (n Node) agent() Check {
-	return unless(n.Start, Check{"agent", Go, "nothing keeps it from serving", ""}, "cannot start or serve")
 }
 
 func unless(err error, c Check, measured string) Check {

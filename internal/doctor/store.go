@@ -15,10 +15,7 @@ func stored(s *Store) []Check {
 	if s.Kind != nil {
 		return []Check{{"store kind", NoGo, s.Name, s.Kind.Error()}}
 	}
-	cond := Check{"store condition", Go, "of several creates of one key, only one succeeds", ""}
-	if s.Create != nil {
-		cond = Check{"store condition", NoGo, s.Name, s.Create.Error()}
-	}
+	cond := unless(s.Create, Check{"store condition", Go, "of several creates of one key, only one succeeds", ""}, s.Name)
 	if r := rights("store rights", s); r.Verdict == NoGo { // the test of the condition needs them
 		return []Check{r, cond}
 	}
