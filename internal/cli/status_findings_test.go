@@ -57,7 +57,7 @@ func TestEveryCodeHasAScene(t *testing.T) {
 // TestEveryCodeBesideAVoterThatIsDown finds both in the command's table and in its JSON.
 func TestEveryCodeBesideAVoterThatIsDown(t *testing.T) {
 	for _, c := range statustest.Scenes() {
-		if c.Code.IsOutage() || c.Name == "the only agent's member is down" { // the agents of the added voters would take over
+		if c.Code.IsOutage() || c.Name == "the only agent's member is down" || c.Name == "the other members are not checked" { // the agents of the added voters would take over
 			continue
 		}
 		s := statustest.Status(c.Change, statustest.VoterDown)

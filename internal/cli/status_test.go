@@ -112,7 +112,7 @@ func TestStatusOfUnheld(t *testing.T) {
 	if !strings.Contains(out.String(), "etcd on b does not run with the flags that you configured.\n    no flag\n") {
 		t.Errorf("nothing of b's flags:\n%s", out.String())
 	}
-	if !strings.Contains(out.String(), "on c expires soon, or cannot be used.\n    cert-file: x ends at y\n") || !strings.Contains(out.String(), " TLS prevents this agent from reaching d: x509: unknown\n") {
+	if !strings.Contains(out.String(), "on c needs to be renewed.\n    cert-file: x ends at y\n") || !strings.Contains(out.String(), " TLS prevents this agent from reaching d: x509: unknown\n") {
 		t.Errorf("nothing of certificates:\n%s", out.String())
 	}
 }

@@ -33,7 +33,7 @@ func (s Status) onlyCompares(f Finding) bool {
 
 var (
 	bringBackMembers = say("Bring back the members with the tool that runs etcd. With --backup-only, quorate starts none.")
-	checkMembers     = Action{Text: "The members that are not checked may still have quorum. To find out, run this on their machines:", Command: "etcdctl endpoint health"}
+	checkMembers     = say("The members that are not checked may still have quorum. To find out, try a write from one of your clients, or read etcd's log on their machines.")
 	ownersOutage     = fixed{bringBackMembers,
 		{Text: "If the data is permanently lost, restore the newest stored state. Begin on one member, which prints the command for the others:", Command: "quorate restore --in-place", Local: true}}
 )

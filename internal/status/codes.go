@@ -24,7 +24,6 @@ const (
 	CodeDependencyMissing  Code = "dependency_missing"
 	CodeStoreFailing       Code = "store_failing"
 	CodeStoreUnconditional Code = "store_unconditional"
-	CodeShippingStopped    Code = "shipping_stopped"
 	CodeEtcdUnsupported    Code = "etcd_unsupported"
 	CodeBackupDamaged      Code = "backup_damaged"
 	CodeRestoreTestFailing Code = "restore_test_failing"

@@ -11,11 +11,12 @@ import (
 // facts are what the entries' conditions read.
 type facts struct {
 	*Status
-	reports []cluster.Report
-	leader  cluster.Report // of the leader's agent, if led
-	led     bool
-	store   []sighting // that the store fails the whole cluster
-	late    string     // why the second store is not current
+	reports  []cluster.Report
+	leader   cluster.Report // of the leader's agent, if led
+	led      bool
+	leaderID cluster.MemberID // as etcd tells it, also if not led
+	store    []sighting       // that the store fails the whole cluster
+	late     string           // why the second store is not current
 }
 
 func seenIf(holds bool, nodes ...string) []sighting {
@@ -48,12 +49,8 @@ func onNodes(cause func(Node) string) func(facts) []sighting {
 // firstReported is like onNodes, for a fault of the cluster that any agent may notice.
 func firstReported(cause func(*cluster.Report) string) func(facts) []sighting {
 	return func(f facts) []sighting {
-		for i := range f.reports {
-			if r := &f.reports[i]; cause(r) != "" {
-				return because(cause(r), r.Name)
-			}
-		}
-		return nil
+		r, _ := cluster.First(f.reports, func(r cluster.Report) bool { return cause(&r) != "" })
+		return because(cause(&r), r.Name)
 	}
 }
 

@@ -340,7 +340,7 @@
       advice: start etcd with the tool that runs it
       stop: Something else runs this etcd. The agent [only backs it up](start/beside-etcd.md), or has not adopted it since.
     - code: change_voter_slow
-      advice: repair the [slow member](design/slow-member-rules.md#what-waits-for-a-slow-member), or remove it first by running `quorate leave` on the slow member's machine
+      advice: repair the [slow member](design/slow-member-rules.md#what-waits-for-a-slow-member), or remove it first by running `quorate leave` as root on the slow member's machine
     - code: removal_risks_quorum
       advice: bring another voter back first
     - code: shrink_risks_quorum
@@ -438,7 +438,7 @@
       advice: decide which members are wrong, and remove them with `quorate etcdctl member remove`
       loses_data: true
     - code: corrupt_alarm_unconfirmed
-      advice: inspect the member, then remove it or run {command}
+      advice: inspect the member, then remove it, or run {command} on a node
       command: quorate etcdctl alarm disarm
       runs: locally
     - code: corrupt_risks_quorum
@@ -529,7 +529,7 @@
     - code: print_address_taken
       advice: correct `--host`, or remove the member that has this peer URL
     - code: print_old_member
-      advice: this node's disk was lost; run `etcdctl member remove` for its old member, then `etcdctl member add`
+      advice: this node's disk was lost; run `quorate etcdctl member remove` for its old member, then `quorate etcdctl member add`
       loses_data: true
     - code: print_cluster_full
       advice: raise `--size`, or remove a member

@@ -43,7 +43,7 @@ var backupEntries = []entry{{
 		summary: "The agents are not all using the same backup store.",
 		effect:  "The backups are split between the stores, so neither may restore the latest writes. {clients}",
 		steps: fixed{
-			restarting("If someone is moving the cluster to a new store, set --store to that one on every agent. If not, change the odd agent back. Restart the changed agents one at a time."),
+			restarting("If someone is moving the cluster to a new store, set --store to that one on every agent. If not, undo the change. Restart the changed agents one at a time."),
 			say("Keep both stores: each may hold backups that the other lacks."),
 			snapshotNow("Once the agents agree, take a snapshot:")},
 	}},
@@ -58,9 +58,9 @@ var backupEntries = []entry{{
 	code:     CodeDependencyMissing,
 	when:     facts.missingDependencies,
 	meaning:  "a node [runs without](configure/agent.md#starting-with-data) a key, a password, credentials, its store's mount or its health port; `nodes[].unavailable` names which",
-	summary:  "The agent on {nodes} runs without a file, a mount, a credential or a port that it needs.",
+	summary:  "The agent on {nodes} is running without something that it needs.",
 	effect:   "That agent may be unable to take or restore backups. It keeps trying, and does not stop etcd for this.",
-	steps:    fixed{doctor("Restore the file, the mount or the credentials named above, or free the port. The agent needs no restart, unless you change a setting. Then check that machine:")},
+	steps:    fixed{doctor("Fix the error above. The agent needs no restart, unless you change a setting. Then check that machine:")},
 	headline: "an agent lacks a store, a key or a password",
 }, {
 	code:     CodeStoreFailing,
@@ -130,7 +130,7 @@ var backupEntries = []entry{{
 	effect:  "Backups still work. But no member is added or replaced, even if one fails. {clients}",
 	steps:   fixed{doctor("The member list is in the cluster's ledger/ folder in the bucket. Exempt that folder from the retention policy, or use another store. Then check the store:")},
 }, {
-	code:         CodeShippingStopped,
+	code:         "shipping_stopped",
 	when:         func(f facts) []sighting { return because(whyShippingStopped(f.reports)) },
 	meaning:      "committed writes do not reach the store: an upload is 7 s late, or the first snapshot is a minute late",
 	section:      "runbook.md#backups-are-failing",
@@ -154,7 +154,7 @@ var backupEntries = []entry{{
 	code:    "backup_keys_changed",
 	when:    func(f facts) []sighting { return because(f.leader.KeysChanged) },
 	section: "backup/backups.md#replace-the-keys",
-	summary: "The newest snapshot was encrypted or signed with other keys than the agents have now.",
+	summary: "The newest snapshot was made with other backup keys than the agents have now.",
 	effect:  "Until the next snapshot, a restore or a recovery may need the earlier keys. {clients}",
 	steps: fixed{
 		snapshotNow("Keep the earlier key files. Take a snapshot with the new keys:"),

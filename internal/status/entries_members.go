@@ -9,7 +9,6 @@ const (
 var (
 	ownersMembers = fixed{say("Repair, restart or replace the member with the tool that runs etcd, such as systemd or kubeadm. " +
 		"With --backup-only, quorate repairs nothing. Backups continue while a member with an agent is healthy.")}
-	ownersAgents    = fixed{watch("One of the agents takes over the backups within a few seconds. Follow it:")}
 	correctPassword = say("Put the right password in that agent's password file (--etcd-password-file). The agent reads the file again by itself.")
 )
 
@@ -22,28 +21,22 @@ var memberEntries = []entry{{
 	effect:  "Requests that clients send there may hang. This loses no data. {tolerance}",
 	steps:   fixed{say("Check that machine's disk and its kernel log. Repair the disk, or replace the machine. The node returns by itself when its disk does.")},
 }, {
-	code:    "clients_refused",
-	when:    onNodes(func(n Node) string { return n.RefusesClients }),
-	meaning: "a member votes, but new clients cannot connect to it; it is not ready",
-	section: "configure/agent.md#limits",
-	summary: "etcd on {nodes} accepts no new connections.",
-	effect:  "Clients that are not connected yet must use another member. It still votes, and this loses no data.",
-	steps: fixed{
-		say("If the error above is about TLS, correct that member's certificate. Otherwise check the firewall on its client port (2379 by default)."),
-		say("If neither is the cause, etcd has probably used up its limit of open files. Stop the client that holds the most connections, or raise that limit.")},
+	code:          "clients_refused",
+	when:          onNodes(func(n Node) string { return n.RefusesClients }),
+	meaning:       "a member votes, but new clients cannot connect to it; it is not ready",
+	section:       "configure/agent.md#limits",
+	summary:       "etcd on {nodes} accepts no new connections.",
+	effect:        "Clients that are not connected yet must use another member. It still votes, and this loses no data.",
+	steps:         fixed{watch("Fix the cause above. The agent keeps trying to connect, and this finding clears when it can. Follow it:")},
 	sparesBackups: true,
 }, {
-	code:    CodeWritesStuck,
-	when:    where(func(n Node) bool { return n.Health == stuck }),
-	section: "runbook.md#etcd-is-slow",
-	summary: "Writes that are sent to {nodes} do not commit.",
-	effect:  "Clients there can read, but their writes time out. Earlier writes are not affected.",
-	steps: fixed{
-		byAgent(say("Check the network between the members, and its MTU: a link that drops large packets has this effect. If the leader's link is at fault, the agents choose another leader by themselves.")),
-		say("If the network is fine, ask whether someone has restored a member's disk from a volume snapshot. If so, the members' logs may conflict: restart etcd on the leader, and run status again a minute later.")},
-	owners: fixed{
-		say("Check the network between the members: a link that drops large packets has this effect."),
-		{Text: "Until it is repaired, move leadership to a better connected voter. Replace ID with that voter's member ID:", Command: "etcdctl move-leader ID"}},
+	code:          CodeWritesStuck,
+	when:          where(func(n Node) bool { return n.Health == stuck }),
+	advice:        "check the network and its MTU; if a member's disk was reverted, restart the leader",
+	section:       "runbook.md#etcd-is-slow",
+	summary:       "Writes that are sent to {nodes} do not commit.",
+	effect:        "Clients there can read, but their writes time out. Earlier writes are not affected.",
+	steps:         chosen(afterStuckWrites),
 	sparesBackups: true,
 }, {
 	code:       CodeLoginRejected,
@@ -90,16 +83,16 @@ var memberEntries = []entry{{
 	summary:       "The quorate agent on {nodes} does not respond.",
 	effect:        "The cluster still has quorum, and this loses no data. But if etcd exits there, it might stay down.",
 	steps:         chosen(bringBackAgents),
-	owners:        ownersAgents,
 	sparesBackups: true,
 }, {
 	code:          CodeNoLeaderAgent,
-	when:          func(f facts) []sighting { return seenIf(f.lacksLeadersAgent()) },
+	when:          facts.idleLeader,
 	withQuorum:    true,
-	summary:       "The cluster has a leader, but no agent reports from the leader's machine.",
-	effect:        "The cluster has quorum. But no member is added or replaced until that agent is back.",
-	steps:         fixed{say("Start the quorate service on the leader's machine.")},
-	owners:        ownersAgents,
+	meaning:       "the agent beside etcd's leader has not taken charge of the cluster",
+	summary:       "etcd on {nodes} is the leader, but its agent has not taken charge of the cluster.",
+	effect:        "The cluster has quorum. But no member is added or replaced until that agent takes charge.",
+	steps:         fixed{doctor("That is normal for a few seconds after an election. If it lasts, check that machine:")},
+	owners:        fixed{watch("One of the agents takes over the backups within a few seconds. Follow it:")},
 	sparesBackups: true,
 	variants: []variant{{
 		name:    "backup_only",

@@ -62,14 +62,16 @@ var quorumEntries = []entry{{
 	summary: "More than one etcd cluster with this name accepts writes.",
 	effect:  "Clients see different data, depending on the cluster that they reach. Nothing merges the writes.",
 	steps: fixed{
-		say("If one of them is a recovery drill, stop it or cut it off from this network."),
-		say("Otherwise keep the cluster that your clients have been writing to. If both have been, keep the one with the higher epoch: it was created later, by a recovery."),
-		say("On the other cluster's machines, stop the quorate service and etcd. Keep their data.")},
+		say("If one of them is a recovery drill, stop it or cut it off from this network. Nothing else is needed."),
+		say("Otherwise keep the cluster that your clients have been writing to. If they have written to both, keep the one with the higher epoch."),
+		say("Save the other cluster's database, as the runbook below shows. Then stop the quorate service and etcd on its machines, and keep their data."),
+		say("Give those machines the remaining cluster's settings, including --store. Unless their epoch is the lower one, move their data to a safe place."),
+		say("Start their agents, which join. Those of a lower epoch report their lost writes. Otherwise copy the keys that you need from the saved database.")},
 }, {
 	code:     CodeNotBackedUp,
 	meaning:  "with `--backup-only`, an agent's etcd is down or cannot be read, or there is no snapshot yet",
 	section:  "reference/backup-only-limits.md#status",
-	summary:  "A problem on {nodes} keeps its agent from backing up etcd.",
+	summary:  "The agent on {nodes} cannot back up etcd.",
 	effect:   "New writes may not be backed up. {clients}",
 	steps:    fixed{watch("Fix the cause above. Backups then continue by themselves. Follow it:")},
 	owners:   chosen(bringBackSource),
@@ -125,7 +127,7 @@ var quorumEntries = []entry{{
 		is: func(s Status, _ Finding) bool {
 			return !slices.ContainsFunc(s.Losses, func(l cluster.Loss) bool { return !l.ByOwner && !l.Uncertain })
 		},
-		summary: "The cluster may lack some writes that it had before a recovery or a rollback of its disks.",
+		summary: "The cluster may lack some writes that it had earlier.",
 		effect:  "If so, clients no longer see those writes. A copy is kept, so you can check and put them back.",
 	}},
 }}

@@ -9,26 +9,28 @@ import (
 
 const (
 	followAlarm = " If it needs your help, status says so. Follow it:"
+	corrupt     = Variant("corrupt") // the backups may be those of the corrupt member
 	clearsNone  = "With --backup-only, quorate clears no alarm. "
 )
 
 var (
 	readEtcdsLog = say("Read etcd's log on that machine, and fix the cause of the error above.")
-	disarm       = Action{Text: "Then clear the alarm:", Command: "etcdctl alarm disarm"}
+	disarm       = etcdctl("Then clear the alarm, on a node with an agent:", "alarm disarm")
 )
 
 // upkeepEntries are about etcd's alarms, the machines and the settings. Most do no harm yet, but will if they stay.
 var upkeepEntries = []entry{{
 	code:          CodeEtcdAlarm,
 	when:          onNodes(func(n Node) string { return strings.Join(n.Alarms, ", ") }),
+	meaning:       "etcd reports an alarm or an error",
 	section:       "runbook.md#etcd-alarms",
-	summary:       "etcd reports an alarm or an error on {nodes}.",
+	summary:       "etcd reports an error on {nodes}.",
 	effect:        "etcd may refuse requests while this lasts.",
 	steps:         helpWithAlarmOr(readEtcdsLog),
 	owners:        fixed{readEtcdsLog},
 	sparesBackups: true,
 	variants: []variant{{
-		name:    "corrupt",
+		name:    corrupt,
 		is:      hasAlarm(cluster.Corrupt),
 		summary: "etcd has found that the members' data differs (alarm CORRUPT).",
 		effect:  "etcd refuses writes and most reads until the alarm is cleared. A corrupt member may have given clients wrong data.",
@@ -41,9 +43,9 @@ var upkeepEntries = []entry{{
 		effect:  "Clients can read and delete keys, but other writes fail. This loses no data.",
 		steps:   helpWithAlarmOr(byAgent(watch("Wait: the leader's agent compacts and defragments the database, and then clears the alarm." + followAlarm))),
 		owners: fixed{
-			{Text: clearsNone + "Look up etcd's current revision:", Command: "etcdctl endpoint status -w fields | grep Revision"},
-			{Text: "Drop the older revisions. Replace REVISION with that number:", Command: "etcdctl compact REVISION"},
-			{Text: "Free their space, on one member at a time:", Command: "etcdctl defrag"},
+			etcdctl(clearsNone+"On a node with an agent, look up etcd's current revision:", "endpoint status -w fields | grep Revision"),
+			etcdctl("Drop the older revisions. Replace REVISION with that number:", "compaction REVISION --physical --command-timeout=5m"),
+			etcdctl("Free their space. This blocks each member in turn, until it is done:", "defrag --cluster --command-timeout=5m"),
 			disarm},
 	}},
 }, {
@@ -80,8 +82,8 @@ var upkeepEntries = []entry{{
 	code:          "cannot_start",
 	when:          facts.unstartable,
 	meaning:       "an agent could not start an adopted member again, or is still checking",
-	summary:       "The agent on {nodes} could not start etcd, if the etcd that already runs there stopped.",
-	effect:        "That etcd was not started by quorate, and keeps serving. If you stop it now, that member may stay down.",
+	summary:       "If etcd on {nodes} stops, quorate cannot start it again.",
+	effect:        "That etcd keeps serving for now, because something else started it. Once it stops, that member stays down until you fix the cause.",
 	steps:         fixed{doctor("Leave that etcd running, and fix the cause above. Then repeat the checks there:")},
 	sparesBackups: true,
 }, {
@@ -118,9 +120,9 @@ var upkeepEntries = []entry{{
 	code:          CodeCertificateRenewal,
 	when:          onNodes(func(n Node) string { return n.Unrenewed }),
 	section:       "configure/tls.md#renew-a-certificate",
-	summary:       "A TLS certificate on {nodes} expires soon, or cannot be used.",
-	effect:        "Once it has expired, clients and other members cannot connect there. The data is not affected.",
-	steps:         fixed{say("Replace that certificate before it expires.")},
+	summary:       "A TLS certificate on {nodes} needs to be renewed.",
+	effect:        "Without a valid certificate, clients and other members cannot connect there. The data is not affected.",
+	steps:         fixed{doctor("Replace that certificate, unless the line above names another remedy. The agent needs no restart. Then check it:")},
 	sparesBackups: true,
 }, {
 	code:    "flags_refused",
@@ -141,7 +143,7 @@ var upkeepEntries = []entry{{
 	summary:    "etcd's authentication is off, although --etcd-enable-auth is set.",
 	effect:     "Any client that can connect can read and change every key.",
 	steps: fixed{
-		say("Create etcd's users and enable authentication with etcdctl: --etcd-enable-auth does that only in a new cluster. The agents notice within a minute."),
+		say("That flag acts only in a new cluster. Create etcd's users and enable authentication, as the runbook below shows. The agents notice within a minute."),
 		say("If you do not want authentication, remove that flag instead.")},
 }, {
 	code:       CodeAuthPending,

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Finding is one thing that is wrong with a cluster. A status has at most one for each code.
@@ -65,10 +66,7 @@ func (f facts) judge() {
 	}
 	slices.SortStableFunc(all, func(a, b sighting) int { return cmp.Compare(a.place(), b.place()) })
 	findings := []Finding{}
-	for len(all) > 0 {
-		code := all[0].code
-		same := slices.DeleteFunc(slices.Clone(all), func(g sighting) bool { return g.code != code })
-		all = slices.DeleteFunc(all, func(g sighting) bool { return g.code == code })
+	for _, same := range slice.Groups(all, func(g sighting) Code { return g.code }) {
 		findings = append(findings, f.word(same...))
 	}
 	f.conclude(findings)

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -22,13 +23,7 @@ type Headline struct {
 const BackupsPending = "backups pending"
 
 func (h Headline) String() string {
-	line, separator := h.Verdict, ": "
-	for _, part := range []string{h.Cause, h.Restore, h.Loss} {
-		if part != "" {
-			line, separator = line+separator+part, "; "
-		}
-	}
-	return line
+	return h.Verdict + ": " + strings.Join(appendNew(nil, h.Cause, h.Restore, h.Loss), "; ")
 }
 
 // BackupHeadline returns nil unless someone else runs the cluster.
@@ -37,11 +32,10 @@ func BackupHeadline(s Status) *Headline {
 		return nil
 	}
 	if s.Has(CodeDataLost) { // the newest range is the empty cluster's, so it must not be offered
-		h := &Headline{Verdict: "DATA LOST", Tone: "bad", Cause: "etcd no longer has its data, but the earlier backups are kept"}
 		if s.isRestoredSinceLoss() {
-			h.Cause = "etcd has been restored, but the loss is not acknowledged yet"
+			return &Headline{Verdict: "DATA RESTORED", Tone: "warn", Cause: "check etcd's data, and then acknowledge the earlier loss"}
 		}
-		return h
+		return &Headline{Verdict: "DATA LOST", Tone: "bad", Cause: "etcd no longer has its data, but the earlier backups are kept"}
 	}
 	h := &Headline{Verdict: "backups ok", Tone: "good"}
 	var isKnown bool
@@ -52,6 +46,9 @@ func BackupHeadline(s Status) *Headline {
 		h.Verdict, h.Tone, h.Cause = BackupsPending, "warn", "the agent is comparing the store with etcd"
 	case stop != "":
 		h.Verdict, h.Tone, h.Cause = "backups STOPPED", "bad", stop
+		if isKnown && *s.Unshipped == 0 { // the agent may not see what is written now
+			h.Loss = "would lose any later writes"
+		}
 	case risk != "":
 		h.Verdict, h.Tone, h.Cause = "backups AT RISK", "warn", risk
 	case !isKnown || s.Has(CodeNotBackedUp):
@@ -116,7 +113,7 @@ func whyStopped(s Status) string {
 // whyAtRisk names the most urgent finding that concerns the backups.
 func whyAtRisk(s Status) string {
 	for _, f := range s.Findings {
-		if e := f.entry(); !e.sparesBackups && f.Variant != noSnapshotYet {
+		if e := f.entry(); !e.sparesBackups && f.Variant != noSnapshotYet || f.Variant == corrupt {
 			return cmp.Or(e.headline, "see the finding "+string(f.Code)+" below")
 		}
 	}

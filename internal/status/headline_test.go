@@ -23,11 +23,19 @@ func TestBackupHeadline(t *testing.T) {
 			s.Restorable, s.Nodes = nil, []Node{{Name: "a", Code: "backup_only_comparing"}}
 			s.Findings = []Finding{blocked}
 		},
-		"backups STOPPED: why; " + can + "nothing now":                                func(s *Status) { s.BackupsStopped = "why" },
+		"backups STOPPED: why; " + can + "any later writes":                           func(s *Status) { s.BackupsStopped = "why" },
 		"backups AT RISK: see the finding a_later_code below; " + can + "nothing now": func(s *Status) { s.Findings = []Finding{{Code: "a_later_code"}} },
 		"DATA LOST: etcd no longer has its data, but the earlier backups are kept": func(s *Status) {
 			s.Losses, s.State = []cluster.Loss{lost}, NoQuorum
 			s.Degrade(CodeDataLost)
+		},
+		"DATA RESTORED: check etcd's data, and then acknowledge the earlier loss": func(s *Status) {
+			s.Losses = []cluster.Loss{{ByOwner: true, Cause: cluster.CauseDataLost, RestoredAt: from}}
+			s.Degrade(CodeDataLost)
+		},
+		"backups AT RISK: see the finding etcd_alarm below; " + can + "nothing now": func(s *Status) {
+			s.Nodes = []Node{{Alarms: []string{"memberID:2 alarm:CORRUPT"}}}
+			s.Degrade(CodeEtcdAlarm)
 		},
 		"backups AT RISK: a restore test found damage; " + can + "any later writes (not checked)": func(s *Status) {
 			s.Degrade(CodeVotersUnhealthy)

@@ -55,6 +55,11 @@ func verify(text string) Action {
 	return Action{Text: text, Command: "quorate backup verify --deep", Local: true}
 }
 
+// etcdctl is the built-in one, which has a node's certificate and login. The first such step must say where to run it.
+func etcdctl(text, arguments string) Action {
+	return Action{Text: text, Command: "quorate etcdctl " + arguments, Local: true}
+}
+
 func snapshotNow(text string) Action {
 	return Action{Text: text, Command: "quorate backup create", needsQuorum: true}
 }

@@ -1,17 +1,42 @@
 package status
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/human"
 )
 
-func restoreStore(s Status, _ Finding) []Action {
-	if s.StoreURL == "" { // there is no store, so it is the ledger that fails
+func restoreStore(s Status, f Finding) []Action {
+	first := doctor("Restore access to the store. Then check it:")
+	switch {
+	case s.StoreURL == "": // there is no store, so it is the ledger that fails
 		return []Action{say("Restore the pods' access to the ConfigMaps in their namespace: check the Kubernetes API server, the pods' Role and the namespace's quota.")}
+	case f.Variant == storeFull, slices.ContainsFunc(f.Details, isDiskFull):
+		first.Text = "Add space to the store. Then check it:"
+	case f.Variant == logUnsent:
+		first.Text = "Fix the cause above. Then check that machine:"
 	}
-	return []Action{doctor("Restore access to the store, or add space if it is full. Then check it:"), snapshotNow("When it works again, take a snapshot:")}
+	return []Action{first, snapshotNow("When it works again, take a snapshot:")}
+}
+
+func afterStuckWrites(s Status, _ Finding) []Action {
+	leader := strings.Join(appendNew(nil, "the leader", s.Leader), ", ")
+	check := "Check the network between " + leader + ", and the other members. A wrong MTU has this effect, because it drops large packets."
+	if s.BackupOnly {
+		n, _ := cluster.First(s.Nodes, func(n Node) bool { return n.Role == "leader" })
+		return []Action{
+			etcdctl(check+" Until it is repaired, give leadership to a better connected voter. Look up its ID, on a node with an agent:", "member list -w table"),
+			etcdctl("Then move leadership. Replace ID with that voter's:", "move-leader ID --endpoints="+cmp.Or(n.Client, "LEADER:2379"))}
+	}
+	return []Action{
+		byAgent(doctor(check + " If the leader's link is at fault, the agents choose another leader by themselves. Test the links:")),
+		{Text: "If the links are fine, and someone has restored a member's disk from a volume snapshot, restart the quorate service on " + leader + ". With systemd, run this there:",
+			Command: "sudo systemctl restart quorate"},
+		watch("Allow a minute for writes to commit again. Follow it:")}
 }
 
 // afterRejectedLogin offers a new password only if no agent can log in. Otherwise the password is not lost,

@@ -25,16 +25,11 @@ func afterLostWrites(s Status, _ Finding) []Action {
 }
 
 func lookAtLoss(l cluster.Loss) []Action {
-	compare := func(at string) Action {
-		return Action{Text: "See how that backup differs from the cluster's data:", Command: "quorate data diff --from " + at, Local: true}
-	}
 	switch at := l.Salvage.At; {
 	case l.Salvage.Logged:
 		return []Action{{Text: "List the lost writes:", Command: "quorate data log --to " + at, Local: true}}
-	case at != "":
-		return []Action{compare(at)}
-	case l.IsAbandonedHistory():
-		return []Action{compare(l.Path)}
+	case at != "", l.IsAbandonedHistory():
+		return []Action{{Text: "See how that backup differs from the cluster's data:", Command: "quorate data diff --from " + cmp.Or(at, l.Path), Local: true}}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // bringBackAgents also covers the voters of which nothing is known, unless CodeVotersUnhealthy does.
@@ -86,24 +87,21 @@ func addVoters(s Status, _ Finding) []Action {
 }
 
 func speedUp(s Status, _ Finding) []Action {
-	if few := slowMinority(s); few != nil {
-		return append(few, heldRoll(s)...)
+	if isSlowMinority(s) {
+		return append([]Action{doctor("Only etcd on " + s.who(Node.isSlow) + " is slow, and the other voters are a quorum. " +
+			"Check that machine's CPU, memory and disk. If it is fine, restart its quorate service. Measure its disk and network:")}, heldRoll(s)...)
 	}
 	return []Action{doctor("Give the members faster disks, or reduce the load. A recovery or a restart does not help. Measure a slow machine's disk and network:")}
 }
 
 func repairVoter(s Status, _ Finding) []Action {
-	return append([]Action{doctor("Check that machine's CPU, memory, disk and network. Measure the last two there:")}, heldRoll(s)...)
+	return append([]Action{doctor("Fix the cause above. If it is not clear, check that machine's CPU and memory, and measure its disk and network:")}, heldRoll(s)...)
 }
 
-// slowMinority is the step for a few slow members among prompt ones, or nil if a majority is slow.
-func slowMinority(s Status) []Action {
+// isSlowMinority reports that some members are slow, and that the other voters are a quorum.
+func isSlowMinority(s Status) bool {
 	prompt := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return n.isSlow() || !n.Votes() })
-	if 2*len(prompt) <= s.Voters || !s.some(Node.isSlow) {
-		return nil
-	}
-	return []Action{doctor("Only etcd on " + s.who(Node.isSlow) + " is slow, and the other voters are a quorum. " +
-		"Check that machine's CPU, memory and disk. If it is fine, restart its quorate service. Measure its disk and network:")}
+	return 2*len(prompt) > s.Voters && s.some(Node.isSlow)
 }
 
 // heldRoll is the step for a rolling restart that waits for a slow voter, or nil.
@@ -111,7 +109,7 @@ func heldRoll(s Status) []Action {
 	isSlow := func(n Node) bool { return n.Votes() && n.isSlow() }
 	who := s.who(isSlow)
 	waits := s.isDeciding("restart_voter_slow")
-	isMinority := s.Has(CodeVoterImpaired) || slowMinority(s) != nil
+	isMinority := s.Has(CodeVoterImpaired) || isSlowMinority(s)
 	if who == "" || !waits || !isMinority {
 		return nil
 	}
@@ -138,12 +136,9 @@ func lastingFault(n Node) string {
 
 // lastingFaults has one action for each such fault.
 func lastingFaults(s Status) (all []Action) {
-	for _, n := range s.Nodes {
-		fault := lastingFault(n)
-		who := s.who(func(m Node) bool { return lastingFault(m) == fault })
-		a := Action{Text: "Fix the error that keeps etcd on " + who + " from serving:", Error: fault}
-		if fault != "" && !slices.Contains(all, a) {
-			all = append(all, a)
+	for fault, nodes := range slice.Groups(s.Nodes, lastingFault) {
+		if fault != "" {
+			all = append(all, Action{Text: "Fix the error that keeps etcd on " + listNames(slice.Map(nodes, s.Label)) + " from serving:", Error: fault})
 		}
 	}
 	return all

@@ -72,7 +72,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	}
 	s.BlockedPorts = blockedPorts(members, reports, now)
 	s.explainBadLinks()
-	f := facts{Status: &s, reports: reports, leader: leader, led: found, store: storeTrouble(reports, leader)}
+	f := facts{Status: &s, reports: reports, leader: leader, led: found, leaderID: p.leader, store: storeTrouble(reports, leader)}
 	s.noteBackups(reports, leader)
 	f.noteStores()
 	s.EtcdChanged, s.Restored = etcdChange(reports, s.Epoch), restored(reports, s.Epoch)

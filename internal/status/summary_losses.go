@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
@@ -32,12 +34,8 @@ func dataLossDetails(l cluster.Loss) []string {
 		when = "etcd lost its data before " + Moment(l.At)
 	}
 	backup := "the last backup before that is named " + l.Path
-	switch {
-	case l.Last.At.IsZero():
-	case l.Last.Keys == 1:
-		backup += ", has 1 key and is from " + Moment(l.Last.At)
-	default:
-		backup += fmt.Sprintf(", has %d keys and is from %s", l.Last.Keys, Moment(l.Last.At))
+	if !l.Last.At.IsZero() {
+		backup += fmt.Sprintf(", has %d %s and is from %s", l.Last.Keys, english.PluralWord(int(l.Last.Keys), "key", ""), Moment(l.Last.At))
 	}
 	return []string{when, backup}
 }

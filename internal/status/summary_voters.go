@@ -52,6 +52,11 @@ func (f facts) lacksLeadersAgent() bool {
 	return !f.led && f.isCounted() && f.mute() == nil && !f.some(Node.hasOwnFinding)
 }
 
+// idleLeader names the leader, whose agent responds but has not taken charge. With --backup-only, any agent may.
+func (f facts) idleLeader() []sighting {
+	return seenIf(f.lacksLeadersAgent(), f.names(func(n Node) bool { return !f.BackupOnly && n.Votes() && n.MemberID == f.leaderID })...)
+}
+
 // hasOwnFinding reports that a voter neither counts as healthy nor leads, and that the cure is an earlier finding's.
 func (n Node) hasOwnFinding() bool {
 	return n.Votes() && (n.Stall != "" || n.Health == "denied" || n.Health == stuck || n.Health == refuses)

@@ -34,8 +34,8 @@ func TestBackupOnlyStatus(t *testing.T) {
 
 			w.stopOwned(a)
 			w.pass(20 * time.Second)
-			s := w.showsHeadline(a, "backups STOPPED", "nothing")
-			w.expect(s.State == control.Degraded && s.Healthy == 2 && !s.ShippingStopped, "an idle quorum: %+v", s)
+			s := w.showsHeadline(a, "backups STOPPED", "any later writes")
+			w.expect(s.State == control.Degraded && s.Healthy == 2 && !s.ShippingStopped && s.Unshipped != nil && *s.Unshipped == 0, "an idle quorum: %+v", s)
 
 			w.writeThrough(ms[1])
 			w.pass(10 * time.Second)

@@ -36,7 +36,7 @@ func newCluster() *Cluster {
 func node(number int) (cluster.Report, cluster.Member) {
 	id, digit := cluster.MemberID(number), string(rune('0'+number))
 	name, host := "n"+digit, "10.0.0."+digit
-	r := cluster.Report{Cluster: "prod", Name: name, Host: host, PeerURL: "http://" + host + ":2380", Agent: "http://" + host + ":2378",
+	r := cluster.Report{Cluster: "prod", Name: name, Host: host, PeerURL: "http://" + host + ":2380", Agent: "http://" + host + ":2378", Client: "http://" + host + ":2379",
 		At: Now, Launched: Now.Add(-time.Hour), Charter: &cluster.Charter{Epoch: 2}, Reason: "serve: voter",
 		Backup: &cluster.Backup{Epoch: 2, Revision: 1200, StoredSize: 22 << 10, At: Now.Add(-10 * time.Minute)},
 		Disk:   cluster.Disk{State: cluster.DiskData, MemberID: id, ClusterID: 0xc1d, Stamp: &cluster.Stamp{Epoch: 2}},

@@ -53,6 +53,10 @@ var outages = []Scene{
 		c.N1.Fatal = cluster.FatalEntry{Epoch: 2, Index: 4711, Request: "a transaction", Later: 3}
 	}},
 	{"no_leader", "", MajorityLost},
+	{"no_leader", "with --backup-only", func(c *Cluster) {
+		backupOnly(c)
+		c.each(func(r *cluster.Report) { r.Keeper, r.Etcd.Healthy, r.Etcd.Leader = false, false, 0 })
+	}},
 	{"no_leader", "beside a damaged backup", func(c *Cluster) { MajorityLost(c); c.N1.Damaged = true }},
 	{"quorum_lost", "", func(c *Cluster) { c.N2, c.N3, c.N1.At = nil, nil, Now.Add(-5*time.Second) }},
 }
@@ -97,6 +101,12 @@ var ownersScenes = []Scene{
 	}},
 	{"voters_unhealthy", "with --backup-only", func(c *Cluster) { backupOnly(c); c.N3.Etcd = cluster.EtcdState{} }},
 	{"etcd_alarm", "with --backup-only", func(c *Cluster) { backupOnly(c); c.N2.Etcd.Errors = []string{noSpace} }},
+	{"etcd_alarm", "corrupt, with --backup-only", func(c *Cluster) { backupOnly(c); c.N2.Etcd.Errors = []string{"memberID:2 alarm:CORRUPT"} }},
+	{"writes_stuck", "with --backup-only", func(c *Cluster) { backupOnly(c); c.N2.Care.Stuck = true }},
+	{"not_backed_up", "the other members are not checked", func(c *Cluster) {
+		backupOnly(c)
+		c.N2, c.N3, c.N1.Keeper, c.N1.Etcd = nil, nil, false, cluster.EtcdState{}
+	}},
 	{"etcd_unsupported", "", func(c *Cluster) {
 		backupOnly(c)
 		c.each(func(r *cluster.Report) { r.Etcd.Version = "3.3.15" })
@@ -122,9 +132,17 @@ var lossScenes = []Scene{
 
 var memberScenes = []Scene{
 	{"node_stalled", "", func(c *Cluster) { c.N2.Stall = "the disk of /var/lib/quorate has not completed a write for 42s" }},
-	{"clients_refused", "", func(c *Cluster) { c.N2.RefusesClients = "etcd accepts no new clients: connect: connection refused" }},
+	{"clients_refused", "", func(c *Cluster) {
+		c.N2.RefusesClients = "etcd accepts no new clients: connect: connection refused; check the firewall on its client port"
+	}},
 	{"writes_stuck", "", func(c *Cluster) { c.N2.Care.Stuck = true }},
 	{"login_rejected", "", func(c *Cluster) { c.N2.Etcd.Healthy, c.N2.Etcd.Denied = false, true }},
+	{"login_rejected", "on every node", func(c *Cluster) {
+		c.each(func(r *cluster.Report) { r.Keeper, r.Etcd.Healthy, r.Etcd.Denied = false, false, true })
+		c.Add = func(s *control.Status) {
+			s.Login = &status.Login{Node: "n1", DataDir: "/var/lib/quorate", User: "root", PasswordFile: "/etc/quorate/password"}
+		}
+	}},
 	{"voters_unhealthy", "a machine is gone", func(c *Cluster) { c.N3 = nil; ails(c, 3, "unheard", "no agent can reach it") }},
 	{"voters_unhealthy", "etcd keeps exiting", func(c *Cluster) {
 		c.N3.Etcd, c.N3.Code, c.N3.LastExit = cluster.EtcdState{}, "etcd_backoff", "exit status 1: listen tcp 10.0.0.3:2380: bind: address already in use"
@@ -166,7 +184,7 @@ var storeScenes = []Scene{
 		c.N1.StoreUse.Changed, c.N1.Lacks = true, "the store has changed, and needs a new snapshot; the backups that it lacks are in s3://old"
 	}},
 	{"store_rolled_back", "", func(c *Cluster) {
-		c.N1.Lacks = "the newest backup in the store reaches epoch 2, index 900, and once reached epoch 2, index 2202: is it an old copy?"
+		c.N1.Lacks = "the newest backup is from 2026-01-31T09:00:00Z, but the store once held later writes"
 	}},
 	{"dependency_missing", "", func(c *Cluster) {
 		c.N2.Unavailable = "backup-identity-file: open /etc/quorate/identity.txt: no such file or directory"
@@ -199,7 +217,7 @@ var storeScenes = []Scene{
 
 var backupScenes = []Scene{
 	{"history_diverged", "", func(c *Cluster) {
-		c.N1.Diverged = "the store reaches Raft index 2202, but the cluster has committed only 900"
+		c.N1.Diverged = "the backups hold writes until 2026-01-31T11:56:00Z, and the cluster's data does not continue from those"
 	}},
 	{"shipping_stopped", "", func(c *Cluster) {
 		c.N1.Log = &cluster.LogReport{Stopped: "committed writes have not reached the store for over 7s"}
