@@ -43,7 +43,7 @@ func (p paged) Page() http.Handler { return p.page }
 func (a *Agent) pageFacts() page.Facts {
 	s := a.node.Latest()
 	f := page.Facts{Node: a.node.Name, Agent: a.node.AgentURL(), Age: time.Since(s.Observation.Now), Status: a.Status(),
-		Reports: append([]cluster.Report{s.Report}, s.Observation.Reports...), Peers: s.Observation.View.Value().Peers,
+		Reports: append([]cluster.Report{s.Report}, s.Observation.Reports...),
 		Setup: page.Setup{Version: a.node.Version, ClientTLS: a.node.Secure.Client == "https", PeerTLS: a.node.Secure.Peer == "https",
 			Encrypts: a.backups.Seal.Encrypts(), Signs: a.backups.Seal.Signs()}}
 	if age, ships := a.backups.Unshipped(); ships && s.Ready { // a member that does not serve may not know of the newest writes

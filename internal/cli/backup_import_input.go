@@ -52,7 +52,7 @@ func (c *backupImport) open(ctx context.Context, progress io.Writer) (*os.File, 
 	if backup.IsDatabase(file) {
 		if errors.Is(syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
 			file.Close()
-			return nil, input.Bad(fmt.Errorf("file: %s is in use by a running etcd; stop it, or use `etcdctl snapshot save`", c.File))
+			return nil, input.Bad(fmt.Errorf("file: %s is in use by a running etcd; stop it, or use `quorate etcdctl snapshot save FILE`", c.File))
 		}
 		if !c.SkipHashCheck {
 			return file, nil
@@ -85,7 +85,7 @@ func (c *backupImport) unpack(ctx context.Context, from *os.File, progress io.Wr
 	case errors.Is(err, backup.ErrNoRoom):
 		return nil, fmt.Errorf("unpacking %s: %w; name another directory with --scratch", c.File, err)
 	case errors.Is(err, backup.ErrNoDatabase):
-		return nil, input.Bad(fmt.Errorf("file: %s is not an etcd snapshot; want a file of `etcdctl snapshot save`, plain or in gzip, zstd, zip or tar", c.File))
+		return nil, input.Bad(fmt.Errorf("file: %s is not an etcd snapshot; want a file that etcdctl has saved, plain or in gzip, zstd, zip or tar", c.File))
 	}
 	return nil, c.unreadable(err)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
 	"github.com/quorate/quorate/internal/status"
-	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // devTable shows the cluster: on a terminal a live table, elsewhere a line for
@@ -37,7 +36,7 @@ func (t *devTable) show(ctx context.Context, out io.Writer, s dev.State, refusal
 			return
 		}
 		printStatus(out, st, pasteForDev(s))
-		fmt.Fprintf(out, "\nTry:  %s\n", pasteLine(s))
+		fmt.Fprintf(out, "\nTry:  %s\n", pasteForDev(s).command("quorate etcdctl put hello world"))
 		printPage(out, "Watch it in a browser: ", s)
 		fmt.Fprintf(out, "Break it, from another terminal:  quorate dev kill|wipe|lose|add NODE --dir %s\nCtrl-C or `quorate dev down` stops the cluster and keeps its data.\n", s.Dir)
 		return
@@ -50,15 +49,6 @@ func (t *devTable) show(ctx context.Context, out io.Writer, s dev.State, refusal
 	if ok {
 		t.lines(out, s, st)
 	}
-}
-
-func pasteLine(s dev.State) string {
-	eps := slice.Map(s.Living(), func(n dev.Node) string { return fmt.Sprintf("127.0.0.1:%d", n.Client) })
-	flags := "--endpoints=" + strings.Join(eps, ",")
-	if f := s.OperatorFiles(); s.TLS {
-		flags += fmt.Sprintf(" --cacert=%q --cert=%q --key=%q", f.CA, f.Cert, f.Key)
-	}
-	return "etcdctl " + flags + " put hello world"
 }
 
 // devAgent is the agent address of the last node that is not lost. The README's tour breaks the first two.
@@ -118,7 +108,7 @@ func (t *devTable) lines(out io.Writer, s dev.State, st control.Status) {
 	say("", strings.TrimSuffix(fmt.Sprintf("cluster  %s: %s", st.State, st.Reason), ": "))
 	if st.State == control.Healthy && !t.pasted {
 		t.pasted = true
-		fmt.Fprintln(out, "try: ", pasteLine(s))
+		fmt.Fprintln(out, "try: ", pasteForDev(s).command("quorate etcdctl put hello world"))
 		printPage(out, "page:", s)
 	}
 }

@@ -39,7 +39,9 @@ type paste struct {
 	agent  string // flags for a command that asks an agent
 	store  string // flags for a command that reads the store
 	config string // --config, for a command that works on this node
+	etcd   string // flags for the built-in etcdctl
 	tls    string // those of agent that `doctor --agent` takes too
+	remote bool   // this machine may be no node, so a command for a node is run elsewhere, as root
 	where  string // to run them, if not here: "on a"
 }
 
@@ -59,7 +61,8 @@ func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
 			p.tls += text
 		}
 	}
-	p.store = p.config
+	p.store, p.etcd = p.config, p.config
+	p.remote = p.config == "" && (isGiven(k, "agent") || onCommandLine(k, "peers")) // the chart's pods have QUORATE_PEERS
 	_, err := os.Stat(systemFile())
 	findsStore := f.inherited != nil || err == nil && !isGiven(k, "agent", "peers")
 	if !findsStore && !isGiven(k, "agent", "peers", "agent-port", "config") {
@@ -95,8 +98,10 @@ func pasteOnHost(s control.Status) paste {
 // pasteForDev is for any terminal, whatever its working directory.
 func pasteForDev(d dev.State) paste {
 	p := paste{agent: flagText("peers", d.PeersURL()), store: flagText("store", d.StoreURL()) + flagText("cluster", dev.Cluster)}
+	p.etcd = flagText("endpoints", d.Endpoints())
 	if d.TLS {
 		p.tls = flagText("tls-dir", d.OperatorDir())
+		p.etcd += flagText("keys", d.OperatorDir())
 		p.agent += p.tls
 	}
 	return p
@@ -104,13 +109,19 @@ func pasteForDev(d dev.State) paste {
 
 var quotedInText = regexp.MustCompile("`quorate [^`\n]+`")
 
-// command completes one command line. One that connects to neither an agent nor the store is left alone.
+// command completes one command line. One that needs nothing of the cluster is left alone.
 func (p paste) command(line string) string {
-	switch {
+	isForNode := control.NodeCommand.MatchString(line)
+	p.sudo = p.sudo || isForNode && p.remote
+	switch arguments, isEtcdctl := strings.CutPrefix(line, "quorate etcdctl"); {
+	case isEtcdctl: // after its command, etcdctl would reject quorate's flags
+		return p.prefix() + "quorate etcdctl" + p.etcd + arguments
 	case control.AgentCommand.MatchString(line):
 		return p.prefix() + line + p.agent
 	case control.StoreCommand.MatchString(line):
 		return p.prefix() + line + p.store
+	case isForNode:
+		return p.prefix() + line + p.config
 	}
 	return line
 }
@@ -119,14 +130,6 @@ func (p paste) command(line string) string {
 func (p paste) atAgent(line, agentURL string) string {
 	_, address, _ := strings.Cut(agentURL, "://")
 	return p.prefix() + line + flagText("agent", address) + p.tls
-}
-
-// onNode completes a command that takes a node's own settings.
-func (p paste) onNode(line string) string {
-	if control.StoreCommand.MatchString(line) {
-		return p.command(line)
-	}
-	return p.prefix() + line + p.config
 }
 
 // inText completes every command in backticks.

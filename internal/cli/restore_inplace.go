@@ -154,7 +154,7 @@ func (d *inPlaceDialog) Preview(r restore.Replacement) error {
 	}
 	if len(r.OthersRunning) > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("etcd runs on %s; unless it has been restored to this same state, stop it and restore it too. "+
-			"To repair one member of a healthy cluster, use `etcdctl member remove` and `etcdctl member add` instead", strings.Join(r.OthersRunning, ", ")))
+			"To repair one member of a healthy cluster, use `quorate etcdctl member remove` and `quorate etcdctl member add` instead", strings.Join(r.OthersRunning, ", ")))
 	}
 	text := report{d.Output}.text(d.to)
 	printReplacement(text, r, time.Now())

@@ -153,8 +153,8 @@ func printFacts(out io.Writer, s control.Status, findings status.Findings) {
 		fmt.Fprintln(out, note)
 	}
 	if b := s.Backup; b != nil && b.Epoch == s.Epoch && b.History > 0 && !s.BackupOnly {
-		fmt.Fprintf(out, "history %d began at %s, when the cluster diverged from its backups (%s); `quorate restore --at history=%d/%d` restores the abandoned one\n",
-			b.History, b.Fork.At.UTC().Format(time.RFC3339), b.Fork.Reason, b.Epoch, b.History-1)
+		fmt.Fprintf(out, "history %d began at %s, when the cluster diverged from its backups; `quorate data diff --from history=%d/%d` compares it with the abandoned one\n",
+			b.History, b.Fork.At.UTC().Format(time.RFC3339), b.Epoch, b.History-1)
 	}
 	if s.Lock != nil {
 		fmt.Fprintf(out, "paused until %s by %s: %s\n", s.Lock.Expires.Format(time.RFC3339), s.Lock.Holder, s.Lock.Reason)
@@ -170,15 +170,17 @@ func printFacts(out io.Writer, s control.Status, findings status.Findings) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tHEALTH\tLAG\tDB\tETCD\tAGENT")
 	for _, n := range s.Nodes {
-		doing := status.Doing(n)
+		doing := turn(n) + status.Doing(n)
 		if n.Error != "" {
 			doing += " [" + n.Error + "]"
 		}
 		if heard := status.LastHeard(s, n); heard != "" {
 			doing += "; " + heard
 		}
-		n.Foreign = n.Foreign && !strings.HasPrefix(string(n.Code), "backup_only") // the decision says so
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Label(n), n.Role, health(n), lag(s, n), size(n.DBSize), orDash(n.Etcd), foreignEtcd(n)+turn(n)+doing)
+		if n.Foreign && !strings.HasPrefix(string(n.Code), "backup_only") { // those decisions say so
+			doing = "[etcd not started by quorate] " + doing
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Label(n), n.Role, health(n), lag(s, n), size(n.DBSize), orDash(n.Etcd), doing)
 	}
 	w.Flush()
 }
@@ -228,14 +230,6 @@ func health(n control.Node) string {
 		return n.Health + " " + strings.Join(n.Alarms, ",")
 	}
 	return n.Health
-}
-
-// foreignEtcd says of a node why no roll and no other restart is done there.
-func foreignEtcd(n control.Node) string {
-	if !n.Foreign {
-		return ""
-	}
-	return "[etcd not started by quorate] "
 }
 
 func orDash(s string) string { return cmp.Or(s, "-") }

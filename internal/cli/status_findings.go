@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/control"
@@ -26,25 +27,18 @@ func printFindings(out io.Writer, s control.Status, all status.Findings, p paste
 
 func printNextStep(out io.Writer, next status.NextStep, p paste) {
 	fmt.Fprintln(out, "Next step:")
-	commands := false
 	for _, a := range next.Actions {
 		fmt.Fprint(out, wrapped("  -", p.inText(a.Text)))
 		if a.Error != "" {
 			fmt.Fprintf(out, "    %s\n", p.inText(a.Error))
 		}
-		switch {
-		case a.Command == "":
-		case a.Agent != "":
-			commands = true
+		if a.Agent != "" {
 			fmt.Fprintf(out, "      %s\n", p.atAgent(a.Command, a.Agent))
-		case a.Local:
-			fmt.Fprintf(out, "      %s\n", p.onNode(a.Command))
-		default:
-			commands = true
+		} else if a.Command != "" {
 			fmt.Fprintf(out, "      %s\n", p.command(a.Command))
 		}
 	}
-	if commands && p.where != "" {
+	if p.where != "" && slices.ContainsFunc(next.Actions, func(a status.Action) bool { return a.Command != "" }) {
 		fmt.Fprintf(out, "  Run the commands %s.\n", p.where)
 	}
 	fmt.Fprintf(out, "Runbook: quorate manual %s\n", next.Page())

@@ -36,7 +36,7 @@ func BackupOnlyRefusal(path string) error {
 	case "roll":
 		instead = "restart or upgrade the members with the tool that runs them"
 	case "leave":
-		instead = "remove the member with the tool that runs it, or with `etcdctl member remove`"
+		instead = "remove the member with the tool that runs it, or with `quorate etcdctl member remove`"
 	case "stores":
 		instead = "restart the agents with --store and --backup-copy exchanged"
 	}

@@ -8,4 +8,5 @@ import "regexp"
 var (
 	AgentCommand = regexp.MustCompile(`^quorate (status|recover|resume|pause|acknowledge|roll|upgrade|rewind|swap-stores|top|report|backup (create|list))( |$)`)
 	StoreCommand = regexp.MustCompile(`^quorate (data [a-z]+|restore|backup (verify|prune|import|export))( |$)`)
+	NodeCommand  = regexp.MustCompile(`^quorate (etcdctl|doctor|journal|set-password|restore --in-place)( |$)`) // it works only on a node
 )

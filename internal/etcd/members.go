@@ -159,7 +159,7 @@ func (c *Client) MayMoveLeader(ctx context.Context) error {
 
 // ErrNotRoot says that etcd lets this login in, but not take snapshots or change members.
 var ErrNotRoot = errors.New("the agent's etcd user lacks the root role, so it cannot take snapshots or change members; " +
-	"run `etcdctl user grant-role USER root` for --etcd-user, or without that flag, add a user with the certificate's common name")
+	"run `quorate etcdctl user grant-role USER root` for --etcd-user, or without that flag, add a user with the certificate's common name")
 
 var errNoLogin = errors.New("etcd requires a login for snapshots and member changes; set --etcd-user and --etcd-password-file to a user with the root role")
 

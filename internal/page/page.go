@@ -26,7 +26,6 @@ type Facts struct {
 	Age     time.Duration // of its last round
 	Status  control.Status
 	Reports []cluster.Report
-	Peers   []cluster.Peer
 	Setup   Setup
 	// Unshipped is the age of the oldest write that is not in the store. Nil: unknown.
 	Unshipped *time.Duration
@@ -90,13 +89,7 @@ func (p *Page) observe() Facts {
 	}
 	zones := map[string]string{}
 	for _, n := range f.Status.Nodes {
-		zones[n.Name] = p.zones[n.Name]
-	}
-	for _, peer := range f.Peers {
-		zones[peer.Name] = cmp.Or(zones[peer.Name], peer.Zone)
-	}
-	for _, r := range f.Reports {
-		zones[r.Name] = cmp.Or(r.Zone, zones[r.Name])
+		zones[n.Name] = cmp.Or(f.reportOf(n).Zone, zones[n.Name], p.zones[n.Name], n.Zone)
 	}
 	p.zones = zones
 	return f
@@ -120,6 +113,7 @@ type state struct {
 
 	AgentCommand string `json:"agent_command"`
 	StoreCommand string `json:"store_command"`
+	NodeCommand  string `json:"node_command"`
 }
 
 type member struct {
@@ -148,7 +142,7 @@ func (p *Page) state() state {
 	f := p.observe()
 	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: status.Since(f.Status), Findings: status.Explain(f.Status), Details: p.details(f)}
 	s.Headline, s.Warnings = status.BackupHeadline(f.Status), f.Status.Warnings()
-	s.AgentCommand, s.StoreCommand = control.AgentCommand.String(), control.StoreCommand.String()
+	s.AgentCommand, s.StoreCommand, s.NodeCommand = control.AgentCommand.String(), control.StoreCommand.String(), control.NodeCommand.String()
 	for _, n := range f.Status.Nodes {
 		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: status.LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
 		m.Doing, m.Problems = status.Doing(n), s.Findings.Untold(slices.Concat(n.Notices, []string{n.Ails, n.Damage, n.LastExit, n.Error})...)

@@ -157,7 +157,7 @@ func TestDev(t *testing.T) {
 	d.up()
 	first := d.healthy("n1", "n2", "n3")
 	d.eventually(10*time.Second, "the line to paste", func() error {
-		if !strings.Contains(d.output(), fmt.Sprintf("etcdctl --endpoints=127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d put hello world", devPort, devPort+10, devPort+20)) {
+		if !strings.Contains(d.output(), fmt.Sprintf("quorate etcdctl --endpoints=http://127.0.0.1:%d,http://127.0.0.1:%d,http://127.0.0.1:%d put hello world", devPort, devPort+10, devPort+20)) {
 			return errors.New(d.output())
 		}
 		return nil

@@ -153,7 +153,7 @@ func TestPrintPrepared(t *testing.T) {
 	r.votes(60*time.Second, "a")
 	admin, names := r.client("a"), []string{"a"}
 	for _, h := range []*bare{b, c} {
-		h.refused("to add this node with `etcdctl member add` (the join strategy is prepared)", "--register")
+		h.refused("to add this node with `quorate etcdctl member add` (the join strategy is prepared)", "--register")
 		r.eventually(60*time.Second, h.name+" is added by hand", func() error {
 			ctx, cancel := brief()
 			defer cancel()

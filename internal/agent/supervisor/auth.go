@@ -11,7 +11,7 @@ import (
 )
 
 var errAuthOff = errors.New("etcd's authentication is off: --etcd-enable-auth acts only at bootstrap; " +
-	"once all nodes have the password, run `etcdctl user add root`, `etcdctl user grant-role root root` and `etcdctl auth enable`")
+	"see `quorate manual security#turn-it-on-in-a-running-cluster`")
 
 // authEvery is how often the agent checks that authentication is on, until it has seen so. Each check is a Raft entry.
 const authEvery = time.Minute

@@ -204,9 +204,9 @@ func (c *Job) findMembers(ctx context.Context, r *Replacement) (err error) {
 			isOwn := slices.ContainsFunc(ownURLs, m.Listens) || c.Name != "" && m.Name == c.Name
 			switch isLeftOut := m.Learner || !m.Started(); {
 			case isLeftOut && isOwn:
-				return fmt.Errorf("%s is no voter of the stored cluster; restore the voters, and then add it with `etcdctl member add`", m.Label())
+				return fmt.Errorf("%s is no voter of the stored cluster; restore the voters, and then add it with `quorate etcdctl member add`", m.Label())
 			case isLeftOut:
-				r.Warnings = append(r.Warnings, fmt.Sprintf("%s is left out, because it is a learner or has never started; add it again with `etcdctl member add`", m.Label()))
+				r.Warnings = append(r.Warnings, fmt.Sprintf("%s is left out, because it is a learner or has never started; add it again with `quorate etcdctl member add`", m.Label()))
 			}
 		}
 	}
@@ -351,7 +351,7 @@ func (c *Job) checkRejoin(data etcd.WALMember) error {
 	}
 	return input.Bad(fmt.Errorf("token: %s has already run in the cluster that this token gives, so nothing was changed\n"+
 		"To restore the cluster again, omit --token and --bump on the first member, and use the commands that it prints.\n"+
-		"To repair only this member, use `etcdctl member remove` and `etcdctl member add`", c.Name))
+		"To repair only this member, use `quorate etcdctl member remove` and `quorate etcdctl member add`", c.Name))
 }
 
 // overQuota says why etcd will refuse writes on this database, or returns "".

@@ -53,7 +53,7 @@ func (c *Job) settle(p replay.Plan, warnings io.Writer, say replay.Progress) fun
 			}
 		}
 		if errors.As(err, new(*backup.SpaceError)) {
-			fmt.Fprintf(warnings, "warning: the restore goes on without %v. Run `etcdctl defrag` once etcd serves\n", err)
+			fmt.Fprintf(warnings, "warning: the restore goes on without %v. Run `quorate etcdctl defrag` once etcd serves\n", err)
 		} else if err != nil {
 			return "", 0, err
 		}

@@ -46,7 +46,7 @@ function pasteable(command, local, agent) {
   if (agent) return `${agent.startsWith("http://") ? "" : "sudo "}${command} --agent=${agent.split("://")[1]}`;
   const asksAgent = !local && new RegExp(state.agent_command).test(command);
   if (asksAgent && state.agent.startsWith("http://")) return `${command} --agent=${state.agent.slice("http://".length)}`;
-  return local || asksAgent || new RegExp(state.store_command).test(command) ? `sudo ${command}` : command;
+  return local || asksAgent || new RegExp(`${state.store_command}|${state.node_command}`).test(command) ? `sudo ${command}` : command;
 }
 
 // prose is for an agent's sentences, in which backticks mark code.
