@@ -6,22 +6,29 @@ import (
 	"strings"
 )
 
-// words are in lower case, and without the s of a plural.
+// words are in lower case, and without their endings, so that "upgrade" finds "upgrading".
 type words []string
 
 var (
 	word       = regexp.MustCompile(`[\pL\pN]+`)
-	linkTarget = regexp.MustCompile(`\]\([^)]*\)`)
+	linkTarget = regexp.MustCompile(`\]\(([^)]*)\)`)
 )
 
 func wordsOf(markdown string) words {
 	all := word.FindAllString(strings.ToLower(linkTarget.ReplaceAllString(markdown, " ")), -1)
 	for i, w := range all {
-		if len(w) > 3 {
-			all[i] = strings.TrimSuffix(w, "s")
-		}
+		all[i] = stem(w)
 	}
 	return all
+}
+
+func stem(word string) string {
+	for _, ending := range []string{"ing", "ed", "es", "e", "s"} {
+		if rest, ok := strings.CutSuffix(word, ending); ok && (len(rest) > 3 || len(rest) == 3 && ending == "s") {
+			return rest
+		}
+	}
+	return word
 }
 
 func (ws words) String() string { return " " + strings.Join(ws, " ") + " " }
@@ -42,4 +49,9 @@ func (ws words) has(asked string) bool {
 
 func (ws words) hasAll(asked words) bool {
 	return !slices.ContainsFunc(asked, func(w string) bool { return !ws.has(w) })
+}
+
+// messageWords are those of an error message without its IDs and numbers.
+func messageWords(text string) string {
+	return slices.DeleteFunc(wordsOf(text), func(w string) bool { return strings.ContainsAny(w, "0123456789") }).String()
 }

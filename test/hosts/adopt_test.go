@@ -110,7 +110,7 @@ func TestDebianToBuiltIn(t *testing.T) {
 		a := s.holdingHosts("a")[0]
 		a.debianEtcd("")
 		a.until(`curl -fs localhost:2379/v3/kv/put -d '{"key": "b2xk", "value": "eWVz"}'`)
-		adoptDebian([]*host{a}, peers, "a=localhost\nlisten-host: 127.0.0.1")
+		adoptDebian([]*host{a}, peers, "a=localhost")
 		a.sh(documented(t, handRunPage, "systemctl mask"))
 		a.runsKept("3.4")
 		a.want("ss -Hltn | grep -e :2378 -e :2379 -e :2380 | grep -vc ' 127.0.0.1:' || true", "0")
@@ -118,7 +118,7 @@ func TestDebianToBuiltIn(t *testing.T) {
 
 		for _, v := range []string{etcdbin.V35, etcdbin.V36} {
 			s.run("install", "-D", etcdbin.Etcd(t, v), fmt.Sprintf("%s/share/%s/etcd", s.dir, v))
-			a.sh(documented(t, handRunPage, "install -D", "etcd-v3.6.14-linux-amd64", "/srv/backups/"+v, "versions/3.6.14", "versions/"+v))
+			a.sh(documented(t, handRunPage, "install -D", "etcd-v3.6.18-linux-amd64", "/srv/backups/"+v, "versions/3.6.18", "versions/"+v))
 		}
 		upgrade := strings.TrimSpace(documented(t, handRunPage, "sudo quorate upgrade"))
 		a.until(upgrade + " --plan")
