@@ -23,7 +23,7 @@ var theirFlags = []string{
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-catchup-entries", "--snapshot-count",
 	"--preserve-env", "--set", "--force-conflicts", "--reuse-values", "--from-literal", "--from-file", "--with-decryption", "--names", "--from-env-file", "--profile", "--attach", "--no-block",
 	"--ignore-failed-read", "--print-join-command", "--control-plane", "--node-name", "--apiserver-advertise-address",
-	"--cascade", "--server", "--peer-urls", "--dial-timeout", "--interactive", "--limit", "--peer-skip-client-san-verification",
+	"--physical", "--cascade", "--server", "--peer-urls", "--dial-timeout", "--interactive", "--limit", "--peer-skip-client-san-verification",
 	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--no-password", "--command-timeout",
 	"--force-new-cluster", "--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
 	"--watch-progress-notify-interval", "--etcd-servers", "--etcd-cafile", "--etcd-certfile", "--etcd-keyfile",

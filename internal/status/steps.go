@@ -77,12 +77,14 @@ func byAgent(a Action) Action {
 // nextStep gives the most urgent finding the steps for the agents' decisions too.
 func (s Status) nextStep(f Finding, isFirst bool) NextStep {
 	e := f.entry()
-	next := NextStep{Actions: s.ownersActions(f), Section: "docs/monitor/status.md#with-backup-only"}
+	next := NextStep{s.ownersActions(f), "docs/" + cmp.Or(e.section, codesPage+"#"+string(f.Code))}
 	if next.Actions == nil {
-		next = NextStep{e.steps.actions(s, f), "docs/" + cmp.Or(e.section, codesPage+"#"+string(f.Code))}
+		next.Actions = e.steps.actions(s, f)
 		if isFirst && !e.isComplete {
 			next.Actions = append(next.Actions, nodeActions(s)...)
 		}
+	} else if f.Code != CodeEtcdAlarm { // the other sections rely on quorate's repairs
+		next.Section = "docs/monitor/status.md#with-backup-only"
 	}
 	next.addBlockedPorts(s, f.Code)
 	for i, a := range next.Actions {
