@@ -20,7 +20,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: quorate
-          image: registry.example.org/quorate:0.5.0
+          image: registry.example.org/quorate:0.6.0
           args:
             - run
             - --backup-only

@@ -11,7 +11,7 @@ import (
 
 // thisRelease is the release that this source is. Between releases it is the next one with "-dev",
 // so that builds sort before that release. The Makefile reads this line.
-const thisRelease = "0.6.0-dev"
+const thisRelease = "0.6.0"
 
 // version is quorate's own. Main sets it.
 var version = thisRelease + "+dev"
