@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	gcs "cloud.google.com/go/storage"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
@@ -52,10 +51,7 @@ func lacksGCSBucket(err error) bool {
 	return is404 && strings.Contains(strings.ToLower(err.Error()), "bucket does not exist")
 }
 
-func azureAbsent(err error) absence {
-	var response *azcore.ResponseError
-	return absentIf(errors.As(err, &response) && response.ErrorCode == string(bloberror.BlobNotFound))
-}
+func azureAbsent(err error) absence { return absentIf(bloberror.HasCode(err, bloberror.BlobNotFound)) }
 
 func memAbsent(err error) absence { return absentIf(gcerrors.Code(err) == gcerrors.NotFound) }
 
@@ -70,8 +66,7 @@ var errNoRoot = errors.New("does not exist")
 
 // IsMissing reports that the answer to a read was that the bucket, container or directory does not exist.
 func IsMissing(err error) bool {
-	var response *azcore.ResponseError
 	return errors.Is(err, errNoRoot) || lacksGCSBucket(err) ||
 		failure.AWSCode(err) == "NoSuchBucket" ||
-		errors.As(err, &response) && response.ErrorCode == string(bloberror.ContainerNotFound)
+		bloberror.HasCode(err, bloberror.ContainerNotFound)
 }
