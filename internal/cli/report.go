@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
+
+	"go.uber.org/zap/zapcore"
 
 	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/config"
@@ -106,7 +106,7 @@ func createArchive(path, name string) (*os.File, error) {
 // collect fails only if it is interrupted, or has found nothing at all.
 func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to streams) (*bugreport.Report, error) {
 	bases := slice.Map(agents, (*control.Client).Base)
-	out := &lockedWriter{to: c.text(to)}
+	out := zapcore.Lock(zapcore.AddSync(c.text(to))) // several goroutines print
 	collector := &bugreport.Collector{Dial: c.dial, Timeout: c.Timeout, Collected: func(name string) { fmt.Fprintf(out, "collected %s\n", name) }}
 	waiting := func() string { return "waiting for " + strings.Join(collector.Waiting(), ", ") }
 	nodes, _ := whileLong(out, waiting, func() ([]*bugreport.Node, error) { return collector.Collect(ctx, bases), nil })
@@ -167,16 +167,4 @@ func (c *reportCmd) storedJournal(ctx context.Context, cluster string) ([]json.R
 		err = fmt.Errorf("the store did not answer within %s", 2*c.Timeout)
 	}
 	return entries, err
-}
-
-// lockedWriter lets several goroutines print whole lines.
-type lockedWriter struct {
-	mu sync.Mutex
-	to io.Writer
-}
-
-func (w *lockedWriter) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.to.Write(line)
 }
