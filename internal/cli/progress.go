@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // progressEvery is how often long work says that it goes on.
@@ -22,12 +24,8 @@ func whileLong[A any](out io.Writer, doing func() string, work func() (A, error)
 		defer close(done)
 		a, err = work()
 	}()
-	for began := time.Now(); ; {
-		select {
-		case <-done:
-			return a, err
-		case <-time.After(progressEvery):
-			fmt.Fprintf(out, "%s (%s)\n", doing(), time.Since(began).Round(time.Second))
-		}
+	for began := time.Now(); !async.Within(done, progressEvery); {
+		fmt.Fprintf(out, "%s (%s)\n", doing(), time.Since(began).Round(time.Second))
 	}
+	return a, err
 }
