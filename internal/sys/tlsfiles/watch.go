@@ -146,11 +146,7 @@ func statAll(paths []string) ([]os.FileInfo, error) {
 func certificates(data []byte) ([]*x509.Certificate, error) {
 	var certs []*x509.Certificate
 	blocks := 0
-	for rest := data; ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		blocks++
 		if block.Type != "CERTIFICATE" {
 			continue
