@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Where something is signed, each backup leaves a note of how far it goes, apart
@@ -133,12 +134,7 @@ func notesOf(ctx context.Context, st Store) ([]reach, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing the signed records of backups: %w", err)
 	}
-	var notes []reach
-	for _, o := range objects {
-		if r, ok := parseNote(o.Key); ok {
-			notes = append(notes, r)
-		}
-	}
+	notes := slice.Pick(objects, func(o store.Object) (reach, bool) { return parseNote(o.Key) })
 	slices.SortFunc(notes, func(a, b reach) int { return b.compare(a) })
 	return notes, nil
 }

@@ -205,11 +205,7 @@ func withValues(settings []Setting) []Setting {
 }
 
 func flagArgs(settings []Setting) []string {
-	args := make([]string, len(settings))
-	for i, s := range settings {
-		args[i] = "--" + s.Flag + "=" + s.Value
-	}
-	return args
+	return slice.Map(settings, func(s Setting) string { return "--" + s.Flag + "=" + s.Value })
 }
 
 func envName(flag string) string {

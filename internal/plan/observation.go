@@ -273,12 +273,7 @@ func (o Observation) epoch() cluster.Epoch { return o.Ledger.Charter.Value().Epo
 
 // reportAt is the report of the agent at that peer URL.
 func (o Observation) reportAt(peerURL string) (cluster.Report, bool) {
-	for _, r := range o.Reports {
-		if cluster.SameURL(r.PeerURL, peerURL) {
-			return r, true
-		}
-	}
-	return cluster.Report{}, false
+	return cluster.First(o.Reports, func(r cluster.Report) bool { return cluster.SameURL(r.PeerURL, peerURL) })
 }
 
 // peer is our own entry in the view.

@@ -2,7 +2,11 @@
 // read an error's text.
 package input
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/quorate/quorate/internal/sys/slice"
+)
 
 // Error is bad input: the command exits with 2 and has written nothing.
 type Error struct{ error }
@@ -30,10 +34,7 @@ func Field(key string, err error) error {
 	if !ok {
 		return FieldError{key, err}
 	}
-	var parts []error
-	for _, part := range joined.Unwrap() {
-		parts = append(parts, FieldError{key, part})
-	}
+	parts := slice.Map(joined.Unwrap(), func(part error) error { return FieldError{key, part} })
 	return errors.Join(parts...)
 }
 

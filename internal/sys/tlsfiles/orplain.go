@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 	"syscall"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // NoTLS reports that a handshake has failed as it does at a server without TLS, which answers
@@ -36,11 +38,7 @@ func OrPlain(c *http.Client) *http.Client {
 // Chain returns our certificate and its intermediates, in DER.
 func (f Files) Chain() ([][]byte, error) {
 	certs, err := readCerts(f.Cert)
-	chain := make([][]byte, len(certs))
-	for i, c := range certs {
-		chain[i] = c.Raw
-	}
-	return chain, err
+	return slice.Map(certs, func(c *x509.Certificate) []byte { return c.Raw }), err
 }
 
 // Accepts checks another node's Chain as a handshake with that host would, for each use.
