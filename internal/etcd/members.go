@@ -161,8 +161,6 @@ func (c *Client) MayMoveLeader(ctx context.Context) error {
 var ErrNotRoot = errors.New("the agent's etcd user lacks the root role, so it cannot take snapshots or change members; " +
 	"run `quorate etcdctl user grant-role USER root` for --etcd-user, or without that flag, add a user with the certificate's common name")
 
-var errNoLogin = errors.New("etcd requires a login for snapshots and member changes; set --etcd-user and --etcd-password-file to a user with the root role")
-
 // CheckRoot returns ErrNotRoot, or nil if the login has that role or etcd does not say. It asks for
 // the hash of a future revision, which needs the role and costs etcd nothing.
 func (c *Client) CheckRoot(ctx context.Context) error {
@@ -172,7 +170,7 @@ func (c *Client) CheckRoot(ctx context.Context) error {
 	})
 	switch {
 	case errors.Is(err, rpctypes.ErrUserEmpty):
-		return refusal{ErrNotRoot, errNoLogin}
+		return refusal{ErrNotRoot, errors.New("etcd requires a login for snapshots and member changes; set --etcd-user and --etcd-password-file to a user with the root role")}
 	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, rpctypes.ErrUserNotFound):
 		return ErrNotRoot
 	}

@@ -76,7 +76,7 @@ func (p *Plan) Apply(ctx context.Context) (Result, error) {
 	if err != nil {
 		return w.soFar(), err
 	} else if !w.isCollected {
-		err = errBacklog
+		err = errors.New("the garbage collector is not running, or is far behind, so it may still delete objects that have owners; restart kube-controller-manager, which empties its queue")
 	}
 	return w.check(ctx, last), err
 }

@@ -17,11 +17,6 @@ const (
 	encryptedMagic = "k8s:enc:"
 )
 
-var (
-	errEncryptedAtRest = errors.New("encrypted at rest")
-	errNotKubernetes   = errors.New("not a Kubernetes object")
-)
-
 // isEncrypted reports whether the API server has encrypted the value at rest.
 func isEncrypted(value []byte) bool { return bytes.HasPrefix(value, []byte(encryptedMagic)) }
 
@@ -59,7 +54,7 @@ type protobufMessage interface {
 func decodeValue(value []byte) (d decoded, err error) {
 	switch {
 	case isEncrypted(value):
-		return d, errEncryptedAtRest
+		return d, errors.New("encrypted at rest")
 	case bytes.HasPrefix(value, []byte(protobufMagic)):
 		return decodeProtobuf(value[len(protobufMagic):])
 	case bytes.HasPrefix(value, []byte(cborMagic)):
@@ -73,7 +68,7 @@ func decodeValue(value []byte) (d decoded, err error) {
 	}
 	for _, name := range []string{"apiVersion", "kind"} {
 		if text, _ := d.fields[name].(string); text == "" {
-			return d, errNotKubernetes
+			return d, errors.New("not a Kubernetes object")
 		}
 	}
 	return d, nil

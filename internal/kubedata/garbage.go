@@ -83,8 +83,6 @@ var probeName = Name{"leases", "kube-system", "quorate-undelete"}
 const probeValue = `{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":%q,"namespace":%q,"uid":%q,` +
 	`"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":%[1]q,"uid":%[4]q}]},"spec":{}}`
 
-var errBacklog = errors.New("the garbage collector is not running, or is far behind, so it may still delete objects that have owners; restart kube-controller-manager, which empties its queue")
-
 // probeCollector reports whether a probe from after a time has gone. Otherwise it sends one if it can.
 func (w *writer) probeCollector(ctx context.Context, after time.Time) (hasPassed bool, _ error) {
 	l := newLive(w.confirmed.found.Catalog, w.confirmed.live.etcd)

@@ -37,13 +37,11 @@ func (s *Store) Unopened(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, openPatience, errOpening)
+	ctx, cancel := context.WithTimeoutCause(ctx, openPatience, errors.New("its credentials or region are still being loaded"))
 	defer cancel()
 	_, err := d.get(ctx)
 	return s.at.withCredentialsAdvice(err)
 }
-
-var errOpening = errors.New("its credentials or region are still being loaded")
 
 // deferred is a backend that is opened on demand, by one attempt at a time.
 type deferred struct {

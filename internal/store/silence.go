@@ -60,9 +60,6 @@ func (s *Store) Continue(before *Store) {
 	s.silence.since, s.silence.err = before.silence.since, before.silence.err
 }
 
-// ErrDown is the cause of a context that UntilDown has ended.
-var ErrDown = errors.New("the store does not answer")
-
 // UntilDown returns a context that ends once down returns true, so that a request does not wait
 // for its time limit when the store is known to hang.
 func UntilDown(ctx context.Context, down func() bool) (context.Context, context.CancelFunc) {
@@ -70,7 +67,7 @@ func UntilDown(ctx context.Context, down func() bool) (context.Context, context.
 	go func() {
 		for clock.Sleep(ctx, 200*time.Millisecond) == nil {
 			if down() {
-				cancel(ErrDown)
+				cancel(errors.New("the store does not answer"))
 			}
 		}
 	}()

@@ -3,6 +3,7 @@ package backups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -53,7 +54,7 @@ func (ss *stores) CopyUnready() error {
 	if err := cmp.Or(ss.copyRefusal(), ss.Second.CopyUnready(), ss.Seal.Exposure()); err != nil || !ss.copyUnchecked.Load() {
 		return err
 	}
-	return errCopyUnchecked
+	return errors.New("the second store has not been compared with this member's Raft log yet")
 }
 
 // newPair returns nil if there is no second store.

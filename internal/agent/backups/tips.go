@@ -2,7 +2,6 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
@@ -124,8 +123,6 @@ func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observ
 	}
 	return nil
 }
-
-var errCopyUnchecked = errors.New("the second store has not been compared with this member's Raft log yet")
 
 // checkCopy reads the copy's tip. If etcd has started without it, the copy may hold writes that
 // the cluster has left behind. So it may if this disk is behind, because other members may have

@@ -31,12 +31,10 @@ func (l *Listing) dropOtherClusters() {
 func orphans(ctx context.Context, src Source) (problems []backup.Problem, err error) {
 	keys, err := backup.Orphans(ctx, src.Store)
 	for _, key := range keys {
-		problems = append(problems, backup.Problem{Key: key, Err: errNoManifest})
+		problems = append(problems, backup.Problem{Key: key, Err: errors.New("its snapshot exists but its manifest does not: the manifest was deleted, or the backup was interrupted")})
 	}
 	return problems, err
 }
-
-var errNoManifest = errors.New("its snapshot exists but its manifest does not: the manifest was deleted, or the backup was interrupted")
 
 func told(problems []backup.Problem) (s string) {
 	for _, p := range problems {

@@ -140,8 +140,6 @@ const (
 	pendingMetric = "etcd_server_proposals_pending"
 )
 
-var errNoTraffic = errors.New("etcd's metrics have no request counters")
-
 func readTraffic(r io.Reader, these func(fullMethod string) bool) (t traffic, err error) {
 	samples, err := metrics.Read(r, begunMetric, doneMetric, pendingMetric)
 	if err != nil {
@@ -156,7 +154,7 @@ func readTraffic(r io.Reader, these func(fullMethod string) bool) (t traffic, er
 		}
 	}
 	if counted < len(sums) {
-		return t, errNoTraffic
+		return t, errors.New("etcd's metrics have no request counters")
 	}
 	return t, nil
 }

@@ -63,9 +63,6 @@ func (n Needs) All() []Needed {
 	return slices.CompactFunc(all, func(a, b Needed) bool { return a.Path == b.Path })
 }
 
-// ErrOutOfSight says that etcd has TLS files, and that nothing shows which.
-var ErrOutOfSight = errors.New("the agent cannot see etcd's process, as in a pod; `quorate backup setup` runs it on the machine itself")
-
 // Needs reads the settings of etcd and of the Kubernetes control plane on this machine. What does not
 // run now needs what it last did.
 func (e Etcd) Needs(last Needs) (Needs, error) {
@@ -73,7 +70,7 @@ func (e Etcd) Needs(last Needs) (Needs, error) {
 		return Needs{Etcd: []Needed{{embeddedFile(dir, "token"), RoleToken}}}, nil
 	}
 	if e.PID == 0 && e.Caller.Cert != "" {
-		return last, ErrOutOfSight
+		return last, errors.New("the agent cannot see etcd's process, as in a pod; `quorate backup setup` runs it on the machine itself")
 	}
 	now := last
 	var others []Needed
