@@ -2,7 +2,7 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -37,11 +37,7 @@ func (c *journalList) Run(ctx context.Context, to streams) error {
 		return input.Bad(err)
 	}
 	if c.Output == "json" {
-		list := jsonList{out: to.out}
-		if err := c.each(ctx, "", to.err, func(e journalled) error { return list.add(e.Entry) }); err != nil {
-			return err // and no end: half a list is not to be taken for all of it
-		}
-		return list.end()
+		return c.printJSON(ctx, to)
 	}
 	n := 0
 	return c.each(ctx, "", to.err, func(e journalled) error {
@@ -50,6 +46,25 @@ func (c *journalList) Run(ctx context.Context, to streams) error {
 		}
 		return e.print(to.out, plan.JournalLine(e.Decision))
 	})
+}
+
+// printJSON writes what writeJSON would of the list, one by one.
+func (c *journalList) printJSON(ctx context.Context, to streams) error {
+	list := jsontext.NewEncoder(to.out, jsontext.WithIndent("  "), jsontext.PreserveRawStrings(true))
+	if err := list.WriteToken(jsontext.BeginArray); err != nil {
+		return err
+	}
+	err := c.each(ctx, "", to.err, func(e journalled) error {
+		text, err := format.Marshal(e.Entry) // --file reads the list again
+		if err != nil {
+			return err
+		}
+		return list.WriteValue(text)
+	})
+	if err != nil {
+		return err // and no end: half a list is not to be taken for all of it
+	}
+	return list.WriteToken(jsontext.EndArray)
 }
 
 func (e journalled) print(out io.Writer, what string) error {
@@ -120,35 +135,4 @@ func (c *journalReplay) Run(ctx context.Context, to streams) error {
 		return exitWith(1)
 	}
 	return nil
-}
-
-// jsonList writes what writeJSON would of a list, one by one.
-type jsonList struct {
-	out io.Writer
-	n   int
-}
-
-func (l *jsonList) add(v any) error {
-	text, err := format.Marshal(v) // --file reads the list again
-	if err == nil {
-		text, err = json.MarshalIndent(json.RawMessage(text), "  ", "  ")
-	}
-	if err != nil {
-		return err
-	}
-	before := ",\n  "
-	if l.n++; l.n == 1 {
-		before = "[\n  "
-	}
-	_, err = fmt.Fprintf(l.out, "%s%s", before, text)
-	return err
-}
-
-func (l *jsonList) end() error {
-	end := "\n]\n"
-	if l.n == 0 {
-		end = "[]\n"
-	}
-	_, err := io.WriteString(l.out, end)
-	return err
 }
