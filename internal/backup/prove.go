@@ -99,15 +99,12 @@ func SweepProof(dir string) error {
 // free says that no proof is at work in a scratch directory: flock.ErrHeld, one is and
 // holds the lock; any other error, nobody can tell.
 func free(scratch string) error {
-	dir, err := os.Open(scratch)
+	release, err := flock.Lock(scratch, 0)
+	defer release()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return flock.File(dir, 0)
+	return err
 }
 
 func (t Trial) prove(ctx context.Context) (Proof, error) {
