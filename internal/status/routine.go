@@ -1,19 +1,15 @@
 package status
 
-import (
-	"strings"
-
-	"github.com/quorate/quorate/internal/plan"
-)
+import "github.com/quorate/quorate/internal/plan"
 
 // isRoutine reports that a decision needs no operator. codesPage has no entry for it.
 func (d decision) isRoutine() bool {
 	return d.Advice == "" && d.Follow == "" && urgency(Code(d.Code)) < 0
 }
 
-// meaning is the planner's sentence. Some of those only complete that for a removal.
+// meaning is the planner's sentence. Two of those only complete that for a removal.
 func (d decision) meaning() string {
-	if strings.HasPrefix(d.Code.Text(), ": ") {
+	if d.Code == "drain_planned" || d.Code == "drain_requested" {
 		return "a voter is about to be removed" + d.Code.Text()
 	}
 	return d.Code.Text()
