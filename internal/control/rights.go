@@ -72,7 +72,7 @@ func authorize(mux *http.ServeMux, all map[string]route, n Agent) http.Handler {
 			fail(w, http.StatusForbidden, errOnlyViews)
 		case !c.role.Includes(need):
 			fail(w, http.StatusForbidden, fmt.Errorf("permission denied: certificate %q has the role %s, and this request needs the role %s; "+
-				"pass the cluster's --keys, or a certificate from `quorate tls issue --role ROLE`; with your own CA, add its common name to the agents' --operators", c.name, c.role, need))
+				"pass the cluster's --keys, or a certificate with that role from `quorate tls issue`; with your own CA, add its common name to the agents' --operators", c.name, c.role, need))
 		case r.Method == http.MethodPost && fromForeignPage(r, n):
 			fail(w, http.StatusForbidden, fmt.Errorf("browser requests for the host %q are not allowed: it is not this node's", r.Host))
 		case r.Method == http.MethodPost && route != "/" && refusedOrder(w, r, n):

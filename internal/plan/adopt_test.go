@@ -28,7 +28,7 @@ func TestAdoptedElsewhere(t *testing.T) {
 
 func adoptedRows() map[string]row {
 	abc := voters("a", "b", "c")
-	const elsewhere = "refuse: an adopted member's data may be in another directory on this machine: set --etcd-data-dir. If it is lost, remove the member with `quorate etcdctl member remove`. Without a quorum, run `quorate recover` with the member in --lost"
+	const elsewhere = "refuse: an adopted member's data may be in another directory on this machine: set --etcd-data-dir. If it is lost, remove the member with `quorate etcdctl member remove`. Without a quorum, give its name to `quorate recover` in --lost"
 	return map[string]row{
 		"its member is listed, its data is not here": {adopting(leads("b", abc...)), elsewhere},
 		"no leader, the store lists it":              {adopting(checkpoint(abc...)), elsewhere},

@@ -38,7 +38,7 @@ func recoverFromASurvivorRows() map[string]row {
 	}
 	const meets = "wait: no quorum, but enough members may return to restore it "
 	return map[string]row{
-		"all have moved":                                    {renumbered(), "wait: every member has a new address and none can reach another: run `quorate recover` with all but one in --lost, to continue from the newest log"},
+		"all have moved":                                    {renumbered(), "wait: every member has a new address and none can reach another: give all but one name to `quorate recover` in --lost, to continue from the newest log"},
 		"all have moved, an operator":                       {renumbered(lost("b", "c")), "recover: quorum is permanently lost: recovering from this node's log, which is the newest (term 5 index 100; in the store k1, term 0 index 0): WriteCharter{2 survivor a}"},
 		"all have moved, an operator, b is newer":           {renumbered(lost("b", "c"), holds("b", 1, 5, 500), livesAt("b", "y")), "wait: waiting for the surviving member with the newest log to start the next epoch (b)"},
 		"all have moved but one":                            {renumbered(livesAt("c", "c")), meets + "(every remaining member responds)"},
