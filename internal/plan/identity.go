@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -55,7 +56,17 @@ func lostIdentity(id cluster.ClusterID) string {
 	if id == 0 {
 		return ""
 	}
-	return "after " + id.String()
+	return afterLoss + id.String()
+}
+
+const afterLoss = "after "
+
+// FirstIdentity is the cluster's identity if that is its first epoch's, and otherwise empty.
+func FirstIdentity(c cluster.Charter) string {
+	if identity := c.Identity(); identity != cluster.UnknownIdentity && !strings.HasPrefix(identity, afterLoss) {
+		return identity
+	}
+	return ""
 }
 
 // continuesData reports that the record continues the data on d after the ledger was lost.

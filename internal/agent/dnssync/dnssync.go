@@ -3,6 +3,7 @@ package dnssync
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -106,7 +107,12 @@ func (sy *Syncer) Offer(o plan.Observation) {
 
 // Owner is who claims names for the observed cluster.
 func Owner(o plan.Observation) publish.Owner {
-	return publish.Owner{Cluster: o.Settings.Cluster, Epoch: o.Ledger.Charter.Value().Epoch, ID: o.Etcd.Value().ClusterID}
+	c := o.Ledger.Charter.Value()
+	owner := publish.Owner{Cluster: o.Settings.Cluster, Epoch: c.Epoch, ID: o.Etcd.Value().ClusterID}
+	if identity := plan.FirstIdentity(c); identity != "" {
+		owner.Identity = fmt.Sprintf("%.8x", sha256.Sum256([]byte(identity)))
+	}
+	return owner
 }
 
 // Run publishes while this node is the keeper. Whatever becomes of it,

@@ -102,7 +102,7 @@ func TestNamesArePublishedAtOnceAndKept(t *testing.T) {
 		}
 		a.Offer(keeperOf())
 		time.Sleep(200 * time.Millisecond)
-		if len(z.seen()) != 1 || len(z.seen()[0].Records) == 0 || z.seen()[0].Owner != (publish.Owner{Cluster: "test", Epoch: 1, ID: 7}) {
+		if len(z.seen()) != 1 || len(z.seen()[0].Records) == 0 || z.seen()[0].Owner != (publish.Owner{Cluster: "test", Epoch: 1, ID: 7, Identity: "1b16b1df538ba12d"}) {
 			t.Fatalf("not at once: %+v", z.seen())
 		}
 		for range 600 { // ten minutes of rounds in which nothing changes

@@ -166,11 +166,11 @@ func (d *differ) name(name string) {
 		d.change(claim, nil)
 		return
 	}
-	text := d.wish.Owner.text()
-	if old, ok := d.found[claim]; ok && slices.Equal(old.Values, []string{text}) {
+	values := d.wish.Owner.values()
+	if old, ok := d.found[claim]; ok && slices.Equal(old.Values, values) {
 		return // whatever its TTL
 	}
-	d.change(claim, &Set{Name: claim.name, Type: "TXT", TTL: d.wish.ttl(), Values: []string{text}})
+	d.change(claim, &Set{Name: claim.name, Type: "TXT", TTL: d.wish.ttl(), Values: values})
 }
 
 func (d *differ) change(k key, after *Set) {

@@ -235,6 +235,34 @@ func TestDiffConverges(t *testing.T) {
 	}
 }
 
+// Two clusters with one name publish in turn, and each is recovered at random times. The first keeps its name.
+func TestNamesakesAfterRecoveries(t *testing.T) {
+	for seed := range uint64(200) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		wishes := []Wish{
+			{Owner: Owner{Cluster: "test", Epoch: 1, ID: 1, Identity: "aa"}, Records: records("a A 10.0.0.1")},
+			{Owner: Owner{Cluster: "test", Epoch: 1, ID: 2, Identity: "bb"}, Records: records("a A 10.0.0.2")},
+		}
+		sets := applied(nil, Diff(wishes[0], nil).Changes)
+		for range 10 {
+			i := r.IntN(2)
+			w := &wishes[i]
+			if r.IntN(2) == 0 {
+				w.Owner.Epoch, w.Owner.ID = w.Owner.Epoch+cluster.Epoch(1+r.IntN(2)), w.Owner.ID+2
+			}
+			p := Diff(*w, sets)
+			sets = applied(sets, p.Changes)
+			if isFirst := i == 0; isFirst != (len(p.Refused) == 0) || !isFirst && len(p.Changes) > 0 || !slices.IsSorted(w.Owner.values()) {
+				t.Fatalf("seed %d: %+v: %s", seed, w.Owner, printed(p))
+			}
+		}
+		wishes[1].Adopt = true
+		if p := Diff(wishes[1], sets); len(p.Refused) > 0 {
+			t.Fatalf("seed %d: with --dns-adopt: %s", seed, printed(p))
+		}
+	}
+}
+
 // claimsTo are all claims to a name that can be read.
 func claimsTo(name string, sets []Set) (all string) {
 	for _, s := range sets {

@@ -17,6 +17,8 @@ type Owner struct {
 	Cluster string            `json:"cluster"`
 	Epoch   cluster.Epoch     `json:"epoch"`
 	ID      cluster.ClusterID `json:"id"` // etcd's, which tells clusters of one name and epoch apart
+	// Identity is the same in all epochs of a cluster, and differs between clusters. Empty: not known.
+	Identity string `json:"identity,omitempty"`
 }
 
 const ownerLabel = "quorate-owner."
@@ -27,9 +29,18 @@ func ownerName(name string) string { return ownerLabel + name }
 // ownedName is the name that a claim is to.
 func ownedName(owner string) (string, bool) { return strings.CutPrefix(owner, ownerLabel) }
 
-// text is the claim's one value.
+// text is a value of the claim.
 func (o Owner) text() string {
-	return fmt.Sprintf(`"heritage=quorate,cluster=%s,epoch=%d,id=%s"`, o.Cluster, o.Epoch, o.ID)
+	fields := fmt.Sprintf("heritage=quorate,cluster=%s,epoch=%d,id=%s", o.Cluster, o.Epoch, o.ID)
+	if o.Identity != "" {
+		fields += ",identity=" + o.Identity
+	}
+	return `"` + fields + `"`
+}
+
+// values are the claim's, sorted. Every release can read the one without the identity.
+func (o Owner) values() []string {
+	return slices.Compact([]string{Owner{Cluster: o.Cluster, Epoch: o.Epoch, ID: o.ID}.text(), o.text()})
 }
 
 // readOwners reads a claim: whose every value is that text has written. Any
@@ -48,6 +59,8 @@ func readOwner(value string) (Owner, bool) {
 		switch key {
 		case "cluster":
 			o.Cluster = value
+		case "identity":
+			o.Identity = value
 		case "epoch":
 			n, _ := strconv.ParseUint(value, 10, 64) // text() must agree, below
 			o.Epoch = cluster.Epoch(n)
@@ -62,17 +75,16 @@ func readOwner(value string) (Owner, bool) {
 // or why not.
 func (w Wish) mayTakeAll(claims []Owner) (why string) { return cmp.Or(slice.Map(claims, w.mayTake)...) }
 
-// mayTake says whether w may write to a name that c has claimed, or why not. An
-// earlier epoch's claim is taken whatever its id: each epoch's etcd has an id of
-// its own, so the epoch of a namesake at the same place cannot be told from one
-// before ours (DESIGN.md).
+// mayTake says whether w may write to a name that c has claimed, or why not. Each epoch has
+// its own etcd cluster ID, so only the identity tells an earlier epoch from another cluster.
 func (w Wish) mayTake(c Owner) (why string) {
+	isNamesake := c.Identity != "" && w.Owner.Identity != "" && c.Identity != w.Owner.Identity
 	switch {
 	case c.Cluster != w.Owner.Cluster:
 		return fmt.Sprintf("it belongs to cluster %s (epoch %d)", c.Cluster, c.Epoch)
 	case c.ID != w.Owner.ID && w.apart[c.ID]:
 		return fmt.Sprintf("it belongs to another cluster also named %s, with a different domain or service (etcd cluster id %s, ours is %s)", c.Cluster, c.ID, w.Owner.ID)
-	case w.AnyEpoch || c.Epoch < w.Owner.Epoch:
+	case w.AnyEpoch || c.Epoch < w.Owner.Epoch && !isNamesake:
 		return ""
 	case c.Epoch > w.Owner.Epoch:
 		return fmt.Sprintf("it belongs to epoch %d of this cluster (ours is %d), or to another cluster also named %s (etcd cluster id %s, ours is %s)",

@@ -164,7 +164,7 @@ func testCancelled(t *testing.T, z publish.Zone, domain string) {
 }
 
 func wish(domain, who string, hosts ...string) publish.Wish {
-	w := publish.Wish{Owner: publish.Owner{Cluster: who, Epoch: 1, ID: 7}}
+	w := publish.Wish{Owner: publish.Owner{Cluster: who, Epoch: 1, ID: 7, Identity: "1b"}}
 	for i, h := range hosts {
 		w.Records = append(w.Records,
 			cluster.Record{Name: h + "." + domain, Type: "A", Data: fmt.Sprintf("10.0.0.%d", i+1), TTL: time.Minute},
@@ -204,7 +204,7 @@ func testReconcile(t *testing.T, z publish.Zone, domain string) {
 }
 
 func own(domain, name string) *publish.Set {
-	return set("quorate-owner."+name+"."+domain, "TXT", `"heritage=quorate,cluster=test,epoch=1,id=7"`)
+	return set("quorate-owner."+name+"."+domain, "TXT", `"heritage=quorate,cluster=test,epoch=1,id=7"`, `"heritage=quorate,cluster=test,epoch=1,id=7,identity=1b"`)
 }
 
 // testHand: a value that somebody has put beside our claim is taken away again.
