@@ -1,8 +1,10 @@
-# Prometheus alert rules for quorate. Use one scrape job for each cluster, with a name that
-# starts with "quorate". docs/monitor/alerts.md shows the job.
+# Prometheus alert rules for quorate. Use one scrape job for each cluster, as in docs/monitor/alerts.md.
 groups:
   - name: quorate
     rules:
+      # The jobs in which an agent has ever been scraped, or whose name says that one should be.
+      - record: job:quorate:expected
+        expr: group by (job) (quorate_ready or up{job=~"quorate.*"} or last_over_time(job:quorate:expected[1d]))
       # With --backup-only, members without an agent may serve while no agent's member is ready.
       - alert: QuorateNoQuorum
         expr: max by (job) (quorate_ready) < 1 unless on (job) quorate_status{state="degraded", code="not_backed_up"}
@@ -12,14 +14,14 @@ groups:
           summary: No voter is ready, so the cluster cannot serve requests.
           runbook: docs/runbook.md#no-quorum
       - alert: QuorateUnreachable
-        expr: max by (job) (up{job=~"quorate.*"}) unless max by (job) (quorate_ready)
+        expr: max by (job) (up and on (job) job:quorate:expected) unless max by (job) (quorate_ready)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: No agent can be scraped, so the state of the cluster is unknown.
           runbook: docs/runbook.md#no-quorum
       - alert: QuorateTargetDown
-        expr: up{job=~"quorate.*"} == 0
+        expr: up == 0 and on (job) job:quorate:expected
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -66,7 +68,7 @@ groups:
           summary: etcd has had more than three unplanned elections in an hour.
           runbook: docs/runbook.md#etcd-is-slow
       - alert: QuorateDatabaseNearQuota
-        expr: etcd_mvcc_db_total_size_in_bytes{job=~"quorate.*"} / (etcd_server_quota_backend_bytes > 0) > 0.9
+        expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9 and on (job) job:quorate:expected
         for: 10m
         labels: {severity: warning}
         annotations:

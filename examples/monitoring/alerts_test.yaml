@@ -95,6 +95,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateUnreachable",job="quorate"}', value: 1}
           - {labels: '{alertname="QuorateTargetDown",job="quorate",instance="a"}', value: 1}
+  - name: jobs with other names
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="a"}', values: 1x10 0x80}
+      - {series: 'quorate_ready{job="etcd",instance="a"}', values: 1x10 stale}
+      - {series: 'quorate_ready{job="prod",instance="b"}', values: 1x90}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="prod",instance="b"}', values: 95x90}
+      - {series: 'etcd_server_quota_backend_bytes{job="prod",instance="b"}', values: 100x90}
+      - {series: 'up{job="web",instance="c"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateUnreachable",job="etcd"}', value: 1}
+          - {labels: '{alertname="QuorateTargetDown",job="etcd",instance="a"}', value: 1}
+          - {labels: '{alertname="QuorateDatabaseNearQuota",job="prod",instance="b"}', value: 1}
   - name: one voter is down
     interval: 1m
     input_series:
@@ -160,6 +176,7 @@ tests:
   - name: the database is almost full
     interval: 1m
     input_series:
+      - {series: 'quorate_ready{job="quorate",instance="a"}', values: 1x90}
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="quorate",instance="a"}', values: 95x90}
       - {series: 'etcd_server_quota_backend_bytes{job="quorate",instance="a"}', values: 100x90}
     promql_expr_test:

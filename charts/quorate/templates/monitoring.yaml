@@ -12,7 +12,7 @@ spec:
   podMetricsEndpoints:
     {{- range list "agent" "client" }}
     - port: {{ . }}
-      # The alert rules need one job for each cluster, with a name that starts with quorate.
+      # The alert rules need one job for each cluster.
       relabelings:
         - {action: replace, targetLabel: job, replacement: quorate/{{ $.Release.Namespace }}/{{ $name }}}
       {{- if $.Values.tls.enabled }}
