@@ -37,6 +37,13 @@ func (f foundStacks) findCluster(ctx context.Context, p stack.Params) (found sta
 			found.Earlier = append(found.Earlier, was)
 		}
 	}
+	forgotten, err := first.NamedAfter(ctx, p.Stack)
+	errs = append(errs, err)
+	for _, bucket := range forgotten {
+		if bucket != found.Bucket { // a name does not show that the cluster ran in this stack
+			found.Earlier = append(found.Earlier, stack.Params{Bucket: bucket})
+		}
+	}
 	found.Earlier = slices.DeleteFunc(found.Earlier, func(was stack.Params) bool {
 		has, err := hasBackups(ctx, first, was.Bucket, p.Stack)
 		errs = append(errs, err)

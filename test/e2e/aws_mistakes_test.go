@@ -116,6 +116,11 @@ func storeKeys(t *testing.T, path string) string {
 	return dir
 }
 
+func createBucket(t *testing.T, name string) {
+	_, err := s3.NewFromConfig(configIn(t, "us-east-1"), func(o *s3.Options) { o.UsePathStyle = true }).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name})
+	must(t, err)
+}
+
 // storeCluster fills the bucket as a cluster would, and returns a function that records where it last ran.
 func storeCluster(t *testing.T, bucket, keys string) (ranIn func(cluster.Site)) {
 	dir, manifests := storefixture.Write(t, "3.7.0", false, seal.New(seal.Keys{SignKeyFile: keys + "/sign.pem"}))
@@ -141,10 +146,8 @@ func storeCluster(t *testing.T, bucket, keys string) (ranIn func(cluster.Site)) 
 func TestDeployMistakes(t *testing.T) {
 	a := newAWSAccount(t)
 	d := &deployments{T: t, account: a, flags: slices.Concat(defaultVPC(t), awsFlags[2:])}
-	for _, bucket := range []string{"prod", "other"} {
-		_, err := s3.NewFromConfig(configIn(t, "us-east-1"), func(o *s3.Options) { o.UsePathStyle = true }).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &bucket})
-		must(t, err)
-	}
+	createBucket(t, "prod")
+	createBucket(t, "other")
 	keys := storeKeys(t, "/prod")
 	storeKeys(t, "/other")
 	const noName, otherName, noBucket, otherBucket, noKeys, otherKeys = "--stack=", "--stack=other", "--bucket=", "--bucket=other", "--keys=", "--keys=/other"
@@ -183,8 +186,16 @@ func TestDeployMistakes(t *testing.T) {
 	ranIn("")
 	d.want("0.5.0, all lost with the stack", map[string]string{"": restores + ", and the log after it\nunless EC2"})
 
+	a.answer(a.edited(`(?s)<member>.*</member>`, ""), "ListStacks")
+	const made = "test-bucket-1a2b3c4d5e6f"
+	createBucket(t, made)
+	d.want("forgotten, and its own bucket is empty", map[string]string{noBucket: startsEmpty})
+	storeCluster(t, made, keys)
+	d.want("forgotten by CloudFormation", map[string]string{noBucket: "give --bucket " + made, otherBucket: "give --bucket " + made,
+		noBucket + " --empty": startsEmpty, noBucket + " --stack=tes": startsEmpty})
+
 	a.answer(denied, "ListStacks")
-	out, errOut := runAWS(t, 0, slices.Concat([]string{"deploy", "--yes", "--stack=test"}, d.flags)...)
+	out, errOut := runAWS(t, 0, slices.Concat([]string{"deploy", "--yes", "--stack=other"}, d.flags)...)
 	wantAll(t, out, startsEmpty)
 	wantWarnings(t, errOut, 1, "the check for an earlier cluster is incomplete", "ListStacks")
 }

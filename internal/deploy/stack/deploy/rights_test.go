@@ -60,6 +60,7 @@ var resourceRights = map[string]string{
 var callRights = map[string]string{
 	"s3:HeadBucket":         "s3:ListBucket",
 	"s3:HeadObject":         "s3:GetObject",
+	"s3:ListBuckets":        "s3:ListAllMyBuckets",
 	"s3:ListObjectVersions": "s3:ListBucketVersions",
 	"s3:DeleteObjects":      "s3:DeleteObject DeleteObjectVersion",
 	"sts:GetCallerIdentity": "",
