@@ -37,6 +37,7 @@ type restoreCmd struct {
 	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default}, or a multiple of it that also covers earlier restores)."`
 	Exact          bool    `help:"Keep the state exactly as it was, with its alarms, its revision and all older ones. etcd may then refuse writes, and old watchers miss events."`
 	AllowOldAuth   bool    `help:"Restore in place even if that turns authentication off, brings back an old password, a revoked permission or a deleted user, or locks the agent out."`
+	KeepWrites     bool    `help:"With --in-place and --at or --from: refuse if this member has writes that the store, or that directory, lacks. A restore of the newest state prints this for the other members."`
 	Files          bool    `default:"true" negatable:"" help:"With --in-place: also put back the saved files that this machine lacks, such as kubeadm's PKI. None is overwritten (default ${default})."`
 	Etcd           string  `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary or directory of versions, as for quorate run, to replay a log written by another minor version (default ${default})."`
 	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small. Reads the whole snapshot only for Kubernetes, to warn of unfinished deletions and later nodes."`
@@ -47,7 +48,7 @@ type restoreCmd struct {
 
 func (c *restoreCmd) job() *restore.Job {
 	return &restore.Job{Stored: c.Stored, To: c.To, From: c.From, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify,
-		Exact: c.Exact, AllowOldAuth: c.AllowOldAuth, NoFiles: !c.Files}
+		Exact: c.Exact, AllowOldAuth: c.AllowOldAuth, NoFiles: !c.Files, KeepWrites: c.KeepWrites}
 }
 
 func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error {

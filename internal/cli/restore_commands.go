@@ -152,6 +152,9 @@ func (c restoreCommands) forOthers(r restore.Replacement) (all []memberCommand) 
 	if r.From != "" {
 		source = "--from COPY"
 	}
+	if r.IsNewest {
+		source += " --keep-writes"
+	}
 	for _, m := range r.Members {
 		if m.Name == r.Self.Name {
 			continue
@@ -219,10 +222,18 @@ func (c restoreCommands) back(r restore.Replacement, w restore.WayBack) []string
 	return []string{c.here(r, source, flags)}
 }
 
-// keepOrGiveUp offers both ways on from a restore.UnstoredError.
-func (c restoreCommands) keepOrGiveUp(r restore.Replacement) string {
-	text := "To keep them, restore this member's data:\n    " + c.here(r, "--from "+human.ShellWord(r.DataDir), c.identity+c.state) +
-		"\nTo give them up, restore the stored state:\n    " + c.here(r, "--at "+human.ShellWord(restore.FixedPoint(r.Plan)), c.identity+c.state)
+// keepOrGiveUp offers both ways on from a restore.UnstoredError. isFollowing says that another member was restored first.
+func (c restoreCommands) keepOrGiveUp(r restore.Replacement, isFollowing bool) string {
+	giveUp := "--at " + human.ShellWord(restore.FixedPoint(r.Plan))
+	if r.From != "" {
+		giveUp = "--from " + human.ShellWord(r.From)
+	}
+	keep, identity := "To keep them, restore this member's data:", c.identity
+	if isFollowing { // with the first member's token, two different states would form one cluster
+		keep, identity = "To keep them, restore this member's data, and then every other member again:", ""
+	}
+	text := keep + "\n    " + c.here(r, "--from "+human.ShellWord(r.DataDir), identity+c.state) +
+		"\nTo give them up, restore without them:\n    " + c.here(r, giveUp, c.identity+c.state)
 	if len(r.Members) > 1 {
 		text += "\nIf other members still have their data, compare with --dry-run there. Begin on the one whose log has the highest term, and then index."
 	}

@@ -37,6 +37,8 @@ func (c *restoreCmd) site(k *kong.Context) (s restore.Site, inPlace bool, err er
 	switch {
 	case c.From != "" && !inPlace:
 		err = errors.New("from: requires --in-place")
+	case c.KeepWrites && !inPlace:
+		err = errors.New("keep-writes: requires --in-place")
 	case err != nil || c.WALDir == "":
 	case !inPlace:
 		err = errors.New("wal-dir: requires --in-place")
@@ -89,7 +91,7 @@ func (c *restoreCmd) runInPlace(ctx context.Context, k *kong.Context, job *resto
 		return fmt.Errorf("%w\n%s", err, strings.TrimSuffix(talk.howToStop(), "\n"))
 	}
 	if unstored, is := errors.AsType[*restore.UnstoredError](err); is {
-		return fmt.Errorf("%w\n%s", err, talk.commands.keepOrGiveUp(unstored.Replacement))
+		return fmt.Errorf("%w\n%s", err, talk.commands.keepOrGiveUp(unstored.Replacement, c.KeepWrites))
 	}
 	return withOtherClusters(ctx, c.Place, err)
 }

@@ -128,7 +128,7 @@ func printNextSteps(out io.Writer, r inPlaceReport, from, note string) {
 	start := "\nStart etcd:\n"
 	if len(r.Others) > 0 {
 		start = "\nThen start etcd on every member:\n"
-		fmt.Fprintln(out, "\nRestore each other member that is not restored yet, with its etcd stopped.")
+		fmt.Fprintln(out, "\nRestore each other member that is not restored to this state yet, with its etcd stopped.")
 		for _, other := range r.Others {
 			check := ""
 			if other.GuessesDirs {

@@ -148,19 +148,24 @@ func (o *owned) followRestore(first *host, out string) map[*host]string {
 	o.t.Helper()
 	said := map[*host]string{first: out}
 	for _, h := range o.members {
-		if h == first {
-			continue
+		if h != first {
+			said[h] = h.paste(o.commandFor(h, first, out))
 		}
-		command := strings.ReplaceAll(o.printed(out, "on "+h.name+":")[0], first.ownersDir(), h.ownersDir())
-		command = regexp.MustCompile(` --wal-dir \S+`).ReplaceAllString(command, "") // a guess; the link has it
-		if source := regexp.MustCompile(`COPY is a copy of (\S+),`).FindStringSubmatch(out); source != nil {
-			copied := filepath.Join(o.t.TempDir(), "copy")
-			h.paste("cp -rL " + source[1] + " " + copied)
-			command = strings.Replace(command, "COPY", copied, 1)
-		}
-		said[h] = h.paste(command)
 	}
 	return said
+}
+
+// commandFor returns the command that first has printed for h, and makes the copy that it needs.
+func (o *owned) commandFor(h, first *host, out string) string {
+	o.t.Helper()
+	command := strings.ReplaceAll(o.printed(out, "on "+h.name+":")[0], first.ownersDir(), h.ownersDir())
+	command = regexp.MustCompile(` --wal-dir \S+`).ReplaceAllString(command, "") // a guess; the link has it
+	if source := regexp.MustCompile(`COPY is a copy of (\S+),`).FindStringSubmatch(out); source != nil {
+		copied := filepath.Join(o.t.TempDir(), "copy")
+		h.paste("cp -rL " + source[1] + " " + copied)
+		command = strings.Replace(command, "COPY", copied, 1)
+	}
+	return command
 }
 
 // endsLast returns the member whose old data has the highest term, and then index. One member prints neither.

@@ -78,6 +78,54 @@ func TestInPlaceKeepsUnstoredWrites(t *testing.T) {
 	}
 }
 
+// TestInPlaceUnstoredWritesElsewhere: the restore begins on a member that lacks the last writes, because its
+// disk is lost or it stopped first. The commands that it prints do not drop them on the member that has them.
+func TestInPlaceUnstoredWritesElsewhere(t *testing.T) {
+	t.Parallel()
+	for seed, diskIsLost := range []bool{true, false} {
+		t.Run(fmt.Sprint("lost disk: ", diskIsLost), func(t *testing.T) {
+			t.Parallel()
+			r, random := newRig(t), rand.New(rand.NewPCG(uint64(seed), 0))
+			a, b, c := r.machine("a", 11), r.machine("b", 12), r.machine("c", 13)
+			o, client := r.own(etcdbin.V37, []*host{a, b, c}), r.client("b")
+			a.backUp()
+			a.showsStatus("", `"healthy_voters": 3`)
+			r.putStored(client, "k", "stored")
+			a.term()
+			r.put(r.client("a"), "k", "unstored")
+			o.stopEtcd(a)
+			want := r.writeAtRandom(client, random)
+			o.stopEtcd(b, c)
+			must(t, os.RemoveAll(c.ownersDir()))
+			if diskIsLost {
+				must(t, os.RemoveAll(a.ownersDir()))
+			}
+			command := o.commandFor(b, a, a.restoreNewest("To keep"))
+			refusal := b.paste("! " + command)
+			o.followRestore(b, b.paste(r.printed(refusal, "To keep")...))
+			o.startEtcd(a, b, c)
+			o.wantKeys(want)
+		})
+	}
+}
+
+// TestInPlaceUnstoredWritesInWAL: the database is damaged, and the writes are only in the WAL.
+func TestInPlaceUnstoredWritesInWAL(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a := r.machine("a", 11)
+	o, c := r.own(etcdbin.V37, []*host{a}), r.client("a")
+	a.backUp()
+	r.putStored(c, "k", "stored")
+	a.term()
+	want := r.writeAtRandom(c, rand.New(rand.NewPCG(0, 0)))
+	o.stopEtcd(a)
+	must(t, os.WriteFile(filepath.Join(a.ownersDir(), "member/snap/db"), []byte("damaged"), 0o600))
+	a.restoreNewest("To keep")
+	o.startEtcd(a)
+	o.wantKeys(want)
+}
+
 // TestInPlaceUnstoredWritesApart: the writes are in a separate WAL directory without a link, and an
 // interrupted restore has already moved the database.
 func TestInPlaceUnstoredWritesApart(t *testing.T) {

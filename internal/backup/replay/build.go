@@ -40,6 +40,11 @@ type Progress func(what string, done, total int64)
 // an error. Another process applies the log (Work): the program's main must be ready to be that
 // process, by Subcommand.
 func Build(ctx context.Context, src Source, p Plan, say Progress, into ...backup.Target) (Result, error) {
+	return BuildThen(ctx, src, p, say, nil, into...)
+}
+
+// BuildThen is Build with a further change of the database, once that has reached the plan's end.
+func BuildThen(ctx context.Context, src Source, p Plan, say Progress, then func(db string) error, into ...backup.Target) (Result, error) {
 	r := Result{Plan: p, Index: p.Base.Index, Revision: p.Base.Revision}
 	p.Cut = p.stop()
 	if say != nil {
@@ -51,6 +56,16 @@ func Build(ctx context.Context, src Source, p Plan, say Progress, into ...backup
 		amend.Room = p.room()
 	} else if p.latest > 0 {
 		amend.Do = func(_ context.Context, db string) error { return p.timely(db) }
+	}
+	if first := amend.Do; then != nil {
+		amend.Do = func(ctx context.Context, db string) error {
+			if first != nil {
+				if err := first(ctx, db); err != nil {
+					return err
+				}
+			}
+			return then(db)
+		}
 	}
 	err := backup.RestoreAll(ctx, src.Store, p.Base, amend, into...)
 	return r, err

@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
-	"github.com/quorate/quorate/internal/backup/salvage"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
@@ -52,8 +50,8 @@ func (c *Job) wayBack(ctx context.Context, st *archive.Archive, dir string, firs
 	_, revision, _ := etcd.Position(dir) // without it, the bump is only larger
 	w := WayBack{Dir: dir, End: LogEnd{disk.Term, disk.Index}, Bump: covering(DefaultBump, max(first-revision, 0))}
 	if end := c.storedEnd(ctx, st, disk.ClusterID); end.Base.Key != "" && end.Base.History == 0 { // a later history may lack stored writes
-		data := salvage.Data{Dir: dir, Epoch: end.Base.Epoch, ClusterID: disk.ClusterID, Lacks: func(_, _ uint64) bool { return false }}
-		if isStored, _ := salvage.Read(st, data).Stored(ctx); isStored { // in doubt, dir is used
+		data := oldData{dir: dir, WALMember: etcd.WALMember{ClusterID: disk.ClusterID}}
+		if isStored, _ := data.read(st, end.Base.Epoch).Stored(ctx); isStored { // in doubt, dir is used
 			w.At = replay.LineOf(end.Base).String()
 		}
 	}
@@ -79,30 +77,52 @@ func (c *Job) planFrom(ctx context.Context, st *archive.Archive, site Site) (p, 
 	} else {
 		c.from = oldData{c.From, wal, etcd.ReadWALMember(wal)}
 	}
-	db, err := os.Stat(datadir.ToBackendFileName(c.from.dir))
-	if err != nil || c.from.ClusterID == 0 {
-		return p, stored, input.Bad(fmt.Errorf("from: %s holds no data of etcd that can be read: %s", c.From, cmp.Or(etcd.ReadDisk(c.From, c.From).Detail, fmt.Sprint(err))))
+	unreadable := input.Bad(fmt.Errorf("from: %s holds no data of etcd that can be read: %s", c.From, cmp.Or(etcd.ReadDisk(c.From, c.From).Detail, "its database or its WAL is missing or damaged")))
+	if c.from.ClusterID == 0 {
+		return p, stored, unreadable
 	}
 	if err := c.readSince(ctx, st, p); err != nil {
 		return p, stored, err
 	}
 	stored = c.storedEnd(ctx, st, c.from.ClusterID)
-	p.Base = cluster.Backup{Epoch: stored.Base.Epoch, Etcd: stored.Base.Etcd, ClusterID: c.from.ClusterID, Size: db.Size(), At: db.ModTime()}
+	p.Base = cluster.Backup{Epoch: stored.Base.Epoch, Etcd: stored.Base.Etcd, ClusterID: c.from.ClusterID, Size: stored.Base.Size, At: stored.Base.At}
+	db, missing := os.Stat(datadir.ToBackendFileName(c.from.dir))
+	if _, _, damaged := etcd.Position(c.from.dir); missing == nil && damaged == nil {
+		p.Base.Size, p.Base.At = db.Size(), db.ModTime()
+		return p, stored, nil
+	}
+	if continues, err := c.from.read(st, stored.Base.Epoch).CanAddTo(ctx, stored.Base, stored.End()); !continues {
+		return p, stored, cmp.Or(err, unreadable)
+	}
+	c.beneathWAL = stored
 	return p, stored, nil
 }
 
+// applyFrom makes a data directory with every write of From's WAL.
+func (c *Job) applyFrom(ctx context.Context, st *archive.Archive, dir, version string, wal raftlog.Stopped, to Output) error {
+	apply := func(db string) error { return replay.ApplyWAL(ctx, db, version, wal, c.from.Index) }
+	if c.beneathWAL.Base.Key != "" {
+		_, err := replay.BuildThen(ctx, st.Source(), c.beneathWAL, progressTo(to.Warnings), apply, backup.ScratchTarget(dir))
+		return err
+	}
+	if err := os.MkdirAll(datadir.ToMemberDir(dir), 0o700); err != nil {
+		return err
+	}
+	if err := etcd.CopyDir(datadir.ToSnapDir(dir), datadir.ToSnapDir(c.from.dir)); err != nil {
+		return err
+	}
+	return apply(datadir.ToBackendFileName(dir))
+}
+
 // stageFrom is stage for the directory From, which it only reads.
-func (c *Job) stageFrom(ctx context.Context, p replay.Plan, work string, to Output) (_ Result, err error) {
+func (c *Job) stageFrom(ctx context.Context, st *archive.Archive, p replay.Plan, work string, to Output) (_ Result, err error) {
 	defer failure.During(&err, "restoring from "+c.From)
 	began, copied, r := time.Now(), filepath.Join(work, c.Name+".old"), replay.Result{Plan: p}
 	wal, err := raftlog.ReadStopped(c.from.wal)
-	if err = errors.Join(err, os.MkdirAll(datadir.ToMemberDir(copied), 0o700)); err != nil {
+	if err != nil {
 		return Result{}, err
 	}
-	if err := etcd.CopyDir(datadir.ToSnapDir(copied), datadir.ToSnapDir(c.from.dir)); err != nil {
-		return Result{}, err
-	}
-	if err := replay.ApplyWAL(ctx, datadir.ToBackendFileName(copied), p.Base.Etcd, wal, c.from.Index); err != nil {
+	if err := c.applyFrom(ctx, st, copied, p.Base.Etcd, wal, to); err != nil {
 		return Result{}, err
 	}
 	if r.Index, r.Revision, err = etcd.Position(copied); err != nil {

@@ -41,6 +41,8 @@ type Replacement struct {
 	Warnings      []string
 	// From is the Job's. If it is set, the Plan names no backup.
 	From string
+	// IsNewest says that the operator wants every write, and no earlier state.
+	IsNewest bool
 	// Files is what happens to the saved files of this machine.
 	Files hostfiles.Plan
 
@@ -111,8 +113,8 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	if err := c.describe(ctx, st, &r); err != nil {
 		return err
 	}
-	if wantsNewest := c.From == "" && c.cut == (replay.Cut{}); wantsNewest && !r.Running {
-		if err := r.checkUnstored(ctx, st); err != nil {
+	if r.IsNewest = c.KeepWrites || SamePath(c.From, site.DataDir) || c.isLatest(); r.IsNewest && !r.Running {
+		if err := c.checkOwnWrites(ctx, st, r); err != nil {
 			return err
 		}
 	}
@@ -139,6 +141,9 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	defer release()
 	return c.replace(ctx, st, r, operator, to)
 }
+
+// isLatest reports that the job names no state, and so takes all that the store has.
+func (c *Job) isLatest() bool { return c.From == "" && c.cut == (replay.Cut{}) }
 
 // examineState adds the warnings about the state to restore, of which the store has the plan, and the files that it needs.
 func (c *Job) examineState(ctx context.Context, st *archive.Archive, stored replay.Plan, r *Replacement, to Output) error {
@@ -188,7 +193,7 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	if err := c.checkPoint(r.Plan); err != nil {
 		return input.Bad(err)
 	}
-	followsTheLog := c.From == "" && c.cut == (replay.Cut{}) || r.Plan.AfterEnd()
+	followsTheLog := c.isLatest() || r.Plan.AfterEnd()
 	if followsTheLog && !r.Running && 2*len(r.OthersRunning) > len(r.Members) {
 		return input.Bad(fmt.Errorf("%w; if the others are restored already, use the command that they printed instead", &PointError{
 			Why: fmt.Sprintf("the newest state can still change while %s run", strings.Join(r.OthersRunning, " and ")), Fixed: FixedPoint(r.Plan)}))
@@ -251,7 +256,7 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	staged := filepath.Join(r.stagingDir(), c.Name)
 	var built Result
 	if c.From != "" {
-		built, err = c.stageFrom(ctx, r.Plan, r.stagingDir(), to)
+		built, err = c.stageFrom(ctx, st, r.Plan, r.stagingDir(), to)
 	} else {
 		built, err = c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
 	}

@@ -37,6 +37,8 @@ type Job struct {
 	Bump                           uint64
 	DryRun, Verify                 bool
 	Exact, AllowOldAuth, NoFiles   bool
+	// KeepWrites says that At or From stands for the newest state, as another member has found it.
+	KeepWrites bool
 	// ExactBump says that the operator has chosen Bump, so that earlier restores do not raise it.
 	ExactBump bool
 	// AtDiffers says why At, as it was typed, is another instant on another machine. Empty: it is not.
@@ -48,6 +50,8 @@ type Job struct {
 	since   since
 	settled identity // zero until the database is restored
 	from    oldData  // what From holds
+	// beneathWAL is the stored state that takes the place of From's database, if that cannot be read.
+	beneathWAL replay.Plan
 	// lastWrite names From's last write. It keeps logs apart that differ and reach the same revision.
 	lastWrite string
 }

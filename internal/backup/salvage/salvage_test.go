@@ -181,6 +181,18 @@ func TestAnotherLogIsNeverSpliced(t *testing.T) {
 	}
 }
 
+// Only the content of a stored entry shows that a write is stored, wherever the WAL ends among the snapshots.
+func TestStoredByContent(t *testing.T) {
+	r := newRig(t)
+	for last := uint64(20); last <= stored+1; last += 3 {
+		for fork, want := range map[uint64]bool{last - 1: false, last: false, last + 1: last <= stored} {
+			if got, err := r.disk(last-2, fork, last, last, "z").Stored(t.Context()); got != want || err != nil {
+				t.Errorf("a WAL up to entry %d that differs from entry %d on: stored %t, %v", last, fork, got, err)
+			}
+		}
+	}
+}
+
 func TestFatalEntryIsLeftOut(t *testing.T) {
 	r := newRig(t)
 	for range 2 {
