@@ -15,8 +15,11 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/hostfiles"
 	"github.com/quorate/quorate/internal/backup/restore"
 	"github.com/quorate/quorate/internal/backup/retention"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/backup/v2backup"
 	"github.com/quorate/quorate/internal/backup/verify"
@@ -28,6 +31,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/locate"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/testutil/released"
@@ -95,7 +99,7 @@ func commandNames(command string, n *kong.Node) []string {
 
 // TestReleasedJSON: no listed field of the API or a command disappears or changes its type. Of an
 // observation, the list has the ledger's entries, which are stored, and the facts that the
-// released recover, dns and explain read by name.
+// released recover, dns, explain and ssh deploy read by name.
 func TestReleasedJSON(t *testing.T) {
 	var checks bytes.Buffer
 	must(t, printChecks(&checks, released.Filled[[]doctor.Check](), true))
@@ -126,16 +130,20 @@ func TestReleasedJSON(t *testing.T) {
 		"explain":               released.Filled[control.Explanation](),
 		"found-etcd":            released.Filled[config.Found](), // stored; no fixture has every field
 		"hold-request":          released.Filled[control.HoldRequest](),
+		"host-files":            released.Filled[hostfiles.Version](), // stored; no fixture has every field
 		"journal":               entry,
 		"journal-order":         released.Filled[control.Order](),
 		"journal-replay":        released.Filled[replayed](),
 		"leave-request":         released.Filled[control.LeaveRequest](),
+		"log-end":               released.Filled[backup.LogTail](), // stored; no fixture has every field
 		"pause":                 released.Filled[control.PauseAnswer](),
 		"pause-request":         released.Filled[control.PauseRequest](),
+		"protection":            released.Filled[seal.Protection](), // stored; no fixture has every field
 		"recover":               released.Filled[cluster.Verdict](),
 		"recover-request":       released.Filled[control.RecoverRequest](),
 		"release-request":       released.Filled[control.ReleaseRequest](),
 		"report":                released.Filled[cluster.Report](),
+		"restorable":            released.Filled[control.Restorable](),
 		"restore":               released.Filled[restore.Result](),
 		"restore-dry-run":       released.Filled[restorePlan](),
 		"restore-in-place":      released.Filled[inPlaceReport](),
@@ -150,8 +158,10 @@ func TestReleasedJSON(t *testing.T) {
 		"rewind-request":        released.Filled[control.RewindRequest](),
 		"roll":                  released.Filled[control.RollAnswer](),
 		"roll-request":          released.Filled[control.RollRequest](),
+		"saved-files.needs":     released.Filled[locate.Needs](),         // stored; no fixture has every field
 		"shortened-window":      released.Filled[retention.Shortening](), // stored, and in no fixture
 		"ssh-check":             released.Filled[[]hosts.Fault](),
+		"ssh-survey":            released.Filled[hosts.Survey](),
 		"status":                released.Filled[control.Status](),
 		"swap-stores":           released.Filled[control.SwapAnswer](),
 		"swap-stores-request":   released.Filled[control.SwapRequest](),

@@ -142,6 +142,9 @@ func readRecord(ctx context.Context, l *ledger.Ledger, key, stored string) (any,
 		return l.Lock(ctx, 1)
 	case "takeover":
 		return l.Takeover(ctx)
+	case "agent-secret":
+		secret, err := l.AgentSecret(ctx)
+		return map[string]string{"secret": secret}, err
 	case "verdict":
 		var v struct {
 			cluster.Verdict

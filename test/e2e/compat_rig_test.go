@@ -48,7 +48,7 @@ var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0
 	"packed": "127.0.62.26", "store-volume": "127.0.62.27", "emptied": "127.0.62.28", "adopted-later": "127.0.62.29", "restored": "127.0.62.30",
 	"recovered": "127.0.62.31", "in-place": "127.0.62.32", "unexplained-loss": "127.0.62.33",
 	"second-history/a": "127.0.62.34", "second-history/b": "127.0.62.35", "second-history/c": "127.0.62.36",
-	"unrecorded-flags/a": "127.0.62.37", "unrecorded-flags/b": "127.0.62.38"}
+	"unrecorded-flags/a": "127.0.62.37", "unrecorded-flags/b": "127.0.62.38", "saved-files": "127.0.62.39", "protected": "127.0.62.40"}
 
 // writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
 // takeovers hold paths below it.
@@ -60,10 +60,15 @@ type keyState struct {
 	Revision int64
 	Keys     []string
 	History  string `json:",omitempty"` // EPOCH/N, in a store whose revisions repeat
+	// Idle is a time at which the cluster had this state, seconds away from any write.
+	Idle time.Time `json:",omitzero"`
 }
 
 // at is the value of --at that selects the state.
 func (s keyState) at() string {
+	if !s.Idle.IsZero() {
+		return s.Idle.Format(time.RFC3339)
+	}
 	if s.History == "" {
 		return fmt.Sprint(s.Revision)
 	}
@@ -115,6 +120,8 @@ func openFixture(t *testing.T, root, name string) fixture {
 	case "sealed", "rewound", "abandoned", "rekeyed", "packed", "recovered":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
+	case "saved-files", "protected":
+		f.keys = []string{"--keys", filepath.Join(f.dir, "test-keys")}
 	case "storeless":
 		f.store = ""
 	}
@@ -241,11 +248,14 @@ func redate(t testing.TB, file, ca string, before, after int) {
 	must(t, os.WriteFile(file, append(pem.EncodeToMemory(block), rest...), 0o600))
 }
 
-// wantReleasedRoutes calls every released route of a healthy agent. Each POST has an
-// invalid body, so it changes nothing.
-func (h *host) wantReleasedRoutes() {
+// wantReleasedRoutes calls every released route of a healthy agent, other than those given. Each POST
+// has an invalid body, so it changes nothing.
+func (h *host) wantReleasedRoutes(except ...string) {
 	h.r.t.Helper()
 	for _, route := range released.List(h.r.t, "routes") {
+		if slices.Contains(except, route) {
+			continue
+		}
 		method, target, _ := strings.Cut(route, " ")
 		want := map[string]int{"GET": http.StatusOK, "POST": http.StatusBadRequest}[method]
 		h.r.eventually(5*time.Second, "the released route "+route, func() error {

@@ -67,6 +67,10 @@ func checkFixtures(t *testing.T, root string) {
 		"5d07c52/recovered": {"ledger": readsLedgerIn("store", "*2/charter.json"), "rules": fixture.prunesByRecordedRules, "log-end": fixture.readsUpdatedLogEnd},
 		"5d07c52/in-place":  {"data-dir": fixture.remembersLostData, "restored-dir": fixture.continuesAfterRestore},
 		"5d07c52/replaced":  {"ledger": readsLedgerIn("store", "*1/checkpoint.json")},
+
+		"next/saved-files": {"ledger": readsLedgerIn("store", "agent-secret.json", "*1/journal/*"), "files": fixture.putsBackSavedFiles,
+			"journal": fixture.opensSealedOrder, "restore": fixture.restoresEachState, "data-dir": fixture.remembersSavedFiles},
+		"next/protected": {"ledger": readsLedgerIn("store", "*1/charter.json", "*1/checkpoint.json"), "verify": fixture.verifies},
 	} {
 		if root == fixtures && isUnreleased(name) || root != fixtures && !isWritable(name) {
 			continue

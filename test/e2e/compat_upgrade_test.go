@@ -23,6 +23,9 @@ func releasedProgram(t testing.TB, release string) string {
 	return path
 }
 
+// routesAfter has the listed routes that a release does not serve yet.
+var routesAfter = map[string][]string{"5d07c52": {"GET /v1/restorable", "POST /v1/rewind/objects/preview"}}
+
 // TestUpgradeFromReleased replaces three agents of the last release with the current binary, one at
 // a time, and goes back on one of them. No put, read or watch fails meanwhile. The mixed cluster then
 // replaces a member, once led by each version. Throughout, the commands of both versions work, and
@@ -34,7 +37,7 @@ func TestUpgradeFromReleased(t *testing.T) {
 	r.program = old // the operator's commands, too
 	a, b, c := r.trio()
 	r.forms()
-	a.wantReleasedRoutes()
+	a.wantReleasedRoutes(routesAfter[lastRelease]...)
 	r.leads(b) // so that a follower and a leader of the release stop
 	client := r.client(abc...)
 	writes := r.load(client, "w", time.Second)

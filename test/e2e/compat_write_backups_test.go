@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -165,4 +167,69 @@ func (f *fixture) writeReplaced(string) {
 	f.awaitFile("store/test/ledger/0000000001/checkpoint.json", `"replaced"`)
 	a.term()
 	stopA()
+}
+
+// writeSavedFiles backs up an etcd whose flags name certificate files, with keys and without mutual TLS.
+// The store also has the agents' secret, a sealed order, and the times at which etcd was idle.
+func (f *fixture) writeSavedFiles(to string) {
+	f.does("keygen", filepath.Join(to, "test-keys"))
+	f.keys = []string{"--keys", filepath.Join(to, "test-keys")}
+	a, ca, dir := f.machine("a", 11), newAuthority(f.t), filepath.Join(f.dir, savedDir)
+	a.addr = fixtureHosts[f.kind]
+	ca.issue("peer", 10, a.addr)
+	must(f.t, os.Mkdir(dir, 0o700))
+	for name, mode := range savedModes {
+		raw, err := os.ReadFile(filepath.Join(ca.dir, name))
+		must(f.t, err)
+		must(f.t, os.WriteFile(filepath.Join(dir, name), raw, mode))
+		must(f.t, os.Chmod(filepath.Join(dir, name), mode))
+	}
+	must(f.t, os.CopyFS(filepath.Join(to, savedDir), os.DirFS(dir)))
+	stop := f.serveAsOwner(a, a.ownersDir(), f.savedFlags()...)
+	c := f.client("a")
+	f.put(c, sealedPrefix+"k", "good")
+	f.startBesideOwner(a)
+	a.showsStatus("")
+	// The agent creates the secret when it first checks another agent's proof.
+	call, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, a.url(2378)+"/v1/report", nil)
+	must(f.t, err)
+	call.Header.Set("Quorate-Proof", fmt.Sprint(time.Now().Unix(), ".0"))
+	refusal, err := http.DefaultClient.Do(call)
+	must(f.t, err)
+	must(f.t, refusal.Body.Close())
+	must(f.t, containsAll(f.read("store/test/ledger/agent-secret.json"), []string{`"secret"`}))
+	f.awaitFile("a/saved-files.json", "files/")
+
+	good := f.keyState(c)
+	f.put(c, sealedPrefix+"k", "mistake")
+	f.awaitShipped(c, f.keys...)
+	a.obeys("rewind", "--prefix", sealedPrefix, "--at", good.at(), "--yes")
+
+	// The next segment's header dates the first state, and the note of the log's end dates the last.
+	for _, value := range []string{"first", "last"} {
+		f.put(c, "idle", value)
+		state := f.keyState(c)
+		time.Sleep(3 * time.Second)
+		state.Idle = time.Now().UTC().Truncate(time.Second)
+		time.Sleep(3 * time.Second)
+		f.states = append(f.states, state)
+	}
+	f.eventually(time.Minute, "the store shows how long etcd has been idle", func() error {
+		time.Sleep(time.Second)
+		return f.succeeds(f.onStore("data", "get", "idle", "--at", f.last().at())...)
+	})
+	f.packDataDir(a, to)
+	stop()
+	f.pack(a.ownersDir(), filepath.Join(to, "owners-dir.zip"))
+}
+
+// writeProtected runs a cluster with the keys of `quorate keygen`. Its ledger records the mutual TLS, and the group.
+func (f *fixture) writeProtected(to string) {
+	keys := filepath.Join(to, "test-keys")
+	f.does("keygen", keys)
+	f.keys = []string{"--keys", keys}
+	f.useKeys(keys)
+	f.writeHistory(f.single(f.kind))
+	f.awaitFile("store/test/ledger/0000000001/charter.json", `"site"`)
+	f.awaitFile("store/test/ledger/0000000001/checkpoint.json", `"mutual_tls"`)
 }

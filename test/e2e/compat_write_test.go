@@ -40,6 +40,7 @@ func TestWriteFixtures(t *testing.T) {
 		"94e4d89/packed": (*fixture).writePacked, "94e4d89/store-volume": (*fixture).writeStoreVolume,
 		"94e4d89/emptied": (*fixture).writeEmptied, "94e4d89/adopted-later": (*fixture).writeAdoptedLater, "94e4d89/restored": (*fixture).writeBackupOnly,
 		"5d07c52/recovered": (*fixture).writeRecovered, "5d07c52/in-place": (*fixture).writeInPlace, "5d07c52/replaced": (*fixture).writeReplaced,
+		"next/saved-files": (*fixture).writeSavedFiles, "next/protected": (*fixture).writeProtected,
 	} {
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil || !isWritable(name) || root == fixtures && isUnreleased(name) {
 			continue

@@ -1,5 +1,6 @@
-// Package released holds the names on which other programs may rely: those that the manual of 0.5.0
-// shows, those that are stored, and those that an agent or a command of 0.5.0 reads.
+// Package released holds the names on which other programs may rely: those that a release's manual
+// shows, those that are stored, and those that released agents and commands read from each other.
+// Each release adds its new names; see RELEASING.md.
 // Each list in lists/ has one name a line. To remove a line breaks a promise of docs/compatibility.md.
 package released
 
