@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"syscall"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/reserve"
@@ -36,9 +37,9 @@ func Sparing(ctx context.Context, dir string, work func(context.Context) error) 
 	return reserve.Rule(reserve.CheckScratch).During(ctx, dir, work)
 }
 
-// WithTempAdvice adds the way out to an ErrNoRoom from the system's temporary directory.
+// WithTempAdvice adds the way out if the system's temporary directory is full or read-only.
 func WithTempAdvice(err error) error {
-	if !errors.Is(err, ErrNoRoom) || strings.Contains(err.Error(), "set TMPDIR") {
+	if isUnusable := errors.Is(err, ErrNoRoom) || errors.Is(err, syscall.EROFS); !isUnusable || strings.Contains(err.Error(), "set TMPDIR") {
 		return err
 	}
 	return fmt.Errorf("%w; set TMPDIR to a directory on a disk with more free space", err)

@@ -66,7 +66,7 @@ func (p *Plan) compareRewound(ctx context.Context, c *candidate) {
 	now := p.live.get(ctx, c.Name).GetValue()
 	switch wanted, obstacle := p.replacement(ctx, c, now); {
 	case contentDigest(wanted) == contentDigest(now):
-		c.outcome = outcome{Action: Exists, Note: "it had the same content at --at"}
+		c.outcome = outcome{Action: Exists, Note: "it had the same content at --at, which must be before the edit to undo"}
 	case obstacle != nil:
 		c.block("%v; choose a later --at, or take what you need from `quorate data get %s --decode --at %s`", obstacle, human.ShellWord(human.Escaped(p.live.key(c.Name))), c.State.At())
 	default:

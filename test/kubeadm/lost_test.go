@@ -59,6 +59,11 @@ func loseControlPlane(t *testing.T, provider, newName, newAddress string) {
 		if newName != "b" {
 			moved = " --initial-cluster " + newName + "=https://" + newAddress + ":2380"
 		}
+		for _, wrong := range []string{"/var/lib/ectd", "/var/lib/etcd/default"} {
+			if said := plane.follow(restorePage, "--to /var/lib/etcd", "--to /var/lib/etcd", "--to "+wrong+moved+" || echo exit code $?"); !strings.Contains(said, "give --to /var/lib/etcd,") || !strings.HasSuffix(said, "exit code 2") {
+				t.Fatalf("with --to %s: %s", wrong, said)
+			}
+		}
 		printed := plane.follow(restorePage, "--to /var/lib/etcd", "--to /var/lib/etcd", "--to /var/lib/etcd"+moved)
 		t.Log(printed)
 		for path := range strings.Lines(plane.sh("find /etc/kubernetes -mindepth 1")) {
@@ -66,8 +71,8 @@ func loseControlPlane(t *testing.T, provider, newName, newAddress string) {
 				t.Errorf("the preview does not list %s", path)
 			}
 		}
-		if strings.Contains(printed, "systemctl") {
-			t.Error("the restore takes etcd for a service")
+		if strings.Contains(printed, "systemctl") || strings.Contains(printed, "holds no data") {
+			t.Error("the restore takes etcd for a service, or doubts its directory")
 		}
 		steps := plane.documented(restorePage, "kubeadm-restore.yaml")
 		for step := range strings.Lines(steps) {

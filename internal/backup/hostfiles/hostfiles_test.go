@@ -330,3 +330,17 @@ func TestKubeadm(t *testing.T) {
 		t.Errorf("beside a kubelet that runs: %+v", p)
 	}
 }
+
+func TestDataDirOfPod(t *testing.T) {
+	const pod = `spec:
+  containers:
+  - command: [etcd, %s]
+    volumeMounts: [{name: data, mountPath: /var/lib/etcd}, {name: all, mountPath: /var}, {name: part, mountPath: /part, subPath: etcd}, {name: empty, mountPath: /empty}]
+  volumes: [{name: data, hostPath: {path: /mnt/disk}}, {name: all, hostPath: {path: /srv}}, {name: part, hostPath: {path: /mnt}}, {name: empty, emptyDir: {}}]`
+	for flag, want := range map[string]string{"--data-dir=/var/lib/etcd": "/mnt/disk", "--data-dir=/var/lib/etcd/a/": "/mnt/disk/a", "--data-dir=/var/lib/etcd2": "/srv/lib/etcd2",
+		"--data-dir=/part": "/mnt/etcd", "--data-dir=/empty": "", "--data-dir=/other": "", "--config-file=/var/etcd.yaml": "", "[": ""} {
+		if got := dataDirOf(fmt.Appendf(nil, pod, flag)); got != want {
+			t.Errorf("%s: got %q, want %q", flag, got, want)
+		}
+	}
+}

@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/locate"
 	"github.com/quorate/quorate/internal/kubedata"
 )
@@ -19,6 +22,7 @@ const (
 	Stopped = "/etc/kubernetes/stopped"
 	// KubeadmConfig is written for `kubeadm init --config`.
 	KubeadmConfig = "/etc/kubernetes/kubeadm-restore.yaml"
+	etcdPod       = Stopped + "/etcd.yaml"
 	// kubeletConfig exists on every machine on which kubeadm has run.
 	kubeletConfig = "/etc/kubernetes/kubelet.conf"
 )
@@ -29,6 +33,8 @@ type Kubeadm struct {
 	Version string `json:"kubernetes_version,omitempty"`
 	// RunsEtcd says that etcd is one of its static pods.
 	RunsEtcd bool `json:"runs_etcd"`
+	// DataDir is the directory of this machine in which that pod keeps etcd's data, or "".
+	DataDir string `json:"-"`
 }
 
 // adaptToKubeadm turns the saved files of a control plane into those for this machine. It returns nil
@@ -61,10 +67,48 @@ func (v *Version) adaptToKubeadm(t Target, root string) *Kubeadm {
 	config := v.initConfiguration(t, move(v.API.Address), stored) + stored.Documents
 	v.Files = append(v.Files, File{Needed: locate.Needed{Path: Stopped}, Mode: fs.ModeDir | 0o700}, File{Needed: locate.Needed{Path: KubeadmConfig}, Mode: 0o600, Data: []byte(config)})
 	slices.SortFunc(v.Files, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })
-	return &Kubeadm{Version: stored.Version, RunsEtcd: v.runsEtcd()}
+	pod, _ := cluster.First(v.Files, func(f File) bool { return f.Path == etcdPod })
+	return &Kubeadm{Version: stored.Version, RunsEtcd: v.runsEtcd(), DataDir: dataDirOf(pod.Data)}
 }
 
-func (v Version) runsEtcd() bool { return slices.Contains(v.Paths(), Stopped+"/etcd.yaml") }
+func (v Version) runsEtcd() bool { return slices.Contains(v.Paths(), etcdPod) }
+
+// dataDirOf follows a static pod's --data-dir through its volumes. It returns "" if that leads to no path of the host.
+func dataDirOf(manifest []byte) (onHost string) {
+	var pod struct {
+		Spec struct {
+			Containers []struct {
+				Command, Args []string
+				VolumeMounts  []struct{ Name, MountPath, SubPath string }
+			}
+			Volumes []struct {
+				Name     string
+				HostPath struct{ Path string }
+			}
+		}
+	}
+	if yaml.Unmarshal(manifest, &pod) != nil || len(pod.Spec.Containers) == 0 {
+		return ""
+	}
+	hostPaths, etcd, inPod := map[string]string{}, pod.Spec.Containers[0], ""
+	for _, v := range pod.Spec.Volumes {
+		hostPaths[v.Name] = v.HostPath.Path
+	}
+	for _, arg := range slices.Concat(etcd.Command, etcd.Args) {
+		if dir, is := strings.CutPrefix(arg, "--data-dir="); is {
+			inPod = dir
+		}
+	}
+	longest := 0
+	for _, m := range etcd.VolumeMounts {
+		below, err := filepath.Rel(m.MountPath, inPod)
+		isInside := err == nil && filepath.IsLocal(below) && hostPaths[m.Name] != ""
+		if isInside && len(m.MountPath) > longest {
+			onHost, longest = filepath.Join(hostPaths[m.Name], m.SubPath, below), len(m.MountPath)
+		}
+	}
+	return onHost
+}
 
 // initConfiguration has kubeadm write only kubeconfigs, the kubelet's settings and missing certificates.
 // Its other phases would replace the static pods, and the cluster's objects, with its defaults.

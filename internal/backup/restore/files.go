@@ -65,8 +65,19 @@ func (s savedFiles) plan(r *Replacement) (err error) {
 		return input.Bad(fmt.Errorf("%w\nNo file is overwritten, so nothing was changed. A file that you move away is put back as it was saved. "+
 			"If `kubeadm init` has made it, run `kubeadm reset`, and remove %s. To keep this machine's files, add --no-files", err, hostfiles.Stopped))
 	}
+	if dir := r.podDataDir(); dir != "" && !SamePath(dir, r.DataDir) {
+		return input.Bad(fmt.Errorf("to: etcd's saved static pod reads %s, and would start empty; give --to %[1]s, which may be a link or a mount point", dir))
+	}
 	r.Warnings = append(r.Warnings, r.Files.Warnings...)
 	return nil
+}
+
+// podDataDir is where the static pod that is put back keeps etcd's data, or "".
+func (r Replacement) podDataDir() string {
+	if r.Files.Kubeadm == nil {
+		return ""
+	}
+	return r.Files.Kubeadm.DataDir
 }
 
 // replaceEmbedded only puts back the token, because k3s and RKE2 keep their own state beside etcd's data.

@@ -126,6 +126,9 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 			return err
 		}
 	}
+	if isUnconfirmed := r.Elsewhere == "" && r.Name == "" && r.podDataDir() == ""; isUnconfirmed && !r.HoldsData() && r.pending().Quarantine == "" {
+		r.Warnings = append(r.Warnings, r.DataDir+" holds no data of etcd; that is right on a new machine or disk, but check that it is etcd's --data-dir")
+	}
 	if err := operator.Preview(r); err != nil || c.DryRun {
 		return err
 	}
@@ -175,8 +178,6 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	r.OthersRunning = slices.DeleteFunc(running, func(name string) bool { return name == r.Self.Name })
 	if r.Elsewhere != "" {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the agent found etcd in %s, not in %s; omit --to, unless you will change etcd's --data-dir", r.Elsewhere, r.DataDir))
-	} else if !r.HoldsData() && r.Name == "" && r.pending().Quarantine == "" {
-		r.Warnings = append(r.Warnings, r.DataDir+" holds no data of etcd; that is right on a new machine or disk, but check that it is etcd's --data-dir")
 	}
 	r.WithAgent = r.stored.list.BackupOnly
 	switch good, err := replay.ParseCut(r.stored.lost.Path); {
