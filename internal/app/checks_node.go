@@ -209,6 +209,9 @@ func (s *start) agentFails(ctx context.Context) error {
 	if s.own.Crashes > 1 && !s.own.Etcd.Healthy {
 		return fmt.Errorf("etcd keeps exiting: %s", s.own.LastExit)
 	}
+	if s.own.StoreError != "" && s.store != nil && s.store.Fault() == nil {
+		return fmt.Errorf("these settings reach the store, but the running agent does not; restart it, so that it reads its settings and credentials again: %s", s.own.StoreError)
+	}
 	e, err := agent.Look(ctx, s.Options, s.Parts, lookLimit)
 	if d := e.Decision; err == nil && d.Verb == plan.VerbRefuse && d.Code != s.seen().Decision.Code {
 		return inManual(d)

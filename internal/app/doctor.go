@@ -29,7 +29,8 @@ import (
 
 // Measure gathers what `quorate doctor` judges, with the parts that an agent would use.
 func Measure(ctx context.Context, version string, c config.Config) doctor.Facts {
-	f := doctor.Facts{Now: time.Now(), Unkept: !doctor.ClockIsKept()}
+	mayAskKernel := os.Getenv(InAgentVar) == "" // the service's SystemCallFilter kills a caller of adjtimex
+	f := doctor.Facts{Now: time.Now(), Unkept: mayAskKernel && !doctor.ClockIsKept()}
 	c, remove, certErr := WithTemporaryCerts(ctx, c)
 	defer remove()
 	cfg := c.Filled(ctx)

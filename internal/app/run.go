@@ -70,6 +70,9 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	if err := w.refusal(ctx); err != nil {
 		return input.Bad(err)
 	}
+	if p := &w.Options.Settings.Protection; p.Refusal == "" {
+		p.Refusal = w.unnamedRefusal(ctx)
+	}
 	slog.SetDefault(w.Parts.Log) // for the libraries
 	w.Warn(slices.Concat(w.Kept, etcd.OwnedEnv(w.Parts.Environ)))
 	if !w.resumes {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/doctor"
@@ -48,6 +49,21 @@ func (s *start) survey(ctx context.Context) *hosts.Survey {
 	}
 	out.Store = &stored
 	return out
+}
+
+// unnamedRefusal keeps machines that lack --cluster from bootstrapping beside the cluster that they were to restore.
+func (w *Wiring) unnamedRefusal(ctx context.Context) string {
+	c := w.Config
+	if c.Cluster != config.DefaultCluster || c.Chosen()["cluster"] || c.HasData() || w.Parts.Store == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
+	defer cancel()
+	names, _, _ := w.Parts.Store.Clusters(ctx) // credentials may be limited to the cluster's folder
+	if len(names) == 0 || slices.Contains(names, c.Cluster) {
+		return ""
+	}
+	return failure.Text(hosts.Unnamed(c.Cluster, names))
 }
 
 // readStores reads the ledger. The second store counts if it has a later epoch, as after a takeover.

@@ -46,7 +46,8 @@ func (c Config) Given() map[string]any {
 	for name, flag := range keys(&c) {
 		empty := flag.Target.Kind() == reflect.Slice && flag.Target.Len() == 0
 		unusual := !empty && !reflect.DeepEqual(flag.Target.Interface(), defaultOf(flag)) && !c.fromKeys(name)
-		if unusual || name == "size" && c.SizeGiven() || c.declined.has(name) {
+		differsFromNone := name == "size" || name == "cluster" // the agent acts on whether these are given
+		if unusual || differsFromNone && c.isGiven(name) || c.declined.has(name) {
 			out[name] = c.asSaid(name, flag.Target.Interface())
 		}
 	}

@@ -119,6 +119,30 @@ func TestNewClusterIsProtected(t *testing.T) {
 	e.leaksNothing("after a recovery", fresh...)
 }
 
+// TestNameLeftOut: after a total loss, a machine that lacks --cluster starts no empty cluster beside the stored one.
+func TestNameLeftOut(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "--size", "1")
+	a := r.machine("a", 11)
+	r.list("a")
+	a.start()
+	r.voters(time.Minute, "a")
+	r.putStored(r.client("a"), "k", "stored")
+	a.wipe()
+	unnamed := a.args()[2:]
+	a.run(unnamed)
+	a.exits("cluster: not given", "the store holds test")
+
+	a.run(append(unnamed, "--cluster", "quorate"))
+	a.awaitHealthy()
+	r.put(r.client("a"), "k", "of the default name")
+	r.backup(a)
+	a.wipe()
+	a.run(unnamed)
+	a.awaitHealthy()
+	r.wantValue(r.client("a"), "k", "of the default name")
+}
+
 // TestInsecureIsOpen shows that the stranger of these tests finds what there is to find.
 func TestInsecureIsOpen(t *testing.T) {
 	if ranInOwnProcess(t) {

@@ -44,7 +44,7 @@ func healthy(all ...*host) {
 func (h *host) commandsWork(quorate string) {
 	h.t.Helper()
 	h.until(quorate + " backup create")
-	for _, command := range []string{"status", "doctor", "explain", "backup list", "backup verify", "journal list", "restore --to /var/tmp/restored --dry-run",
+	for _, command := range []string{"status", "doctor", "doctor --agent " + h.addr, "explain", "backup list", "backup verify", "journal list", "restore --to /var/tmp/restored --dry-run",
 		"pause --for 1m --reason test", "resume"} {
 		h.sh(quorate + " " + command)
 	}

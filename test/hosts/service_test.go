@@ -44,6 +44,20 @@ func TestDebRefusal(t *testing.T) {
 	})
 }
 
+// TestLateCredentials: the agent has started before its credentials were there.
+func TestLateCredentials(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.hosts("a")[0]
+		a.installDeb(onlyA+"store: "+s3Store+"\n"+keysSetting, "sudo rm /etc/quorate/environment")
+		a.until("(sudo quorate status || true) | grep ledger_unread")
+		a.sh("sudo install -m600 credentials /etc/quorate/environment")
+		a.until("(sudo quorate doctor || true) | grep 'no-go.*restart it'")
+		a.sh("sudo systemctl restart quorate")
+		healthy(a)
+		a.sh("sudo quorate doctor")
+	})
+}
+
 // TestStopAfterACrash: etcd outlives its agent's crash, but not a stop of the service.
 func TestStopAfterACrash(t *testing.T) {
 	scene(t, func(s *site) {

@@ -23,7 +23,7 @@ func (s *site) workstation() *host {
 // deployment returns the first example of docs/deploy/ssh.md, with more flags for deploy. It makes the keys only once.
 func deployment(t *testing.T, flags string) string {
 	return exportCredentials + documented(t, "deploy/ssh.md", "ssh deploy",
-		"quorate keygen", "[ -e keys ] || quorate keygen", "s3://my-bucket?prefix=etcd", s3Store, "--accept-new", "--accept-new "+flags)
+		"quorate keygen", "[ -e keys ] || quorate keygen", " --cluster prod", "", "s3://my-bucket", "'"+s3Store+"'", "--accept-new", "--accept-new "+flags)
 }
 
 // deploy runs `quorate ssh deploy` with the store's credentials, and wants an exit code.

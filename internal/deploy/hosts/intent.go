@@ -82,10 +82,15 @@ func create(w Wanted, s Survey) (Intent, error) {
 		return Intent{}, fmt.Errorf("gone: neither the hosts nor the store have a cluster %s%s. To restore one, give its --store and --cluster. "+
 			"To start a new, empty one, leave out --gone", w.Cluster, holds)
 	case len(st.Others) > 0 && !w.Settings["cluster"]:
-		return Intent{}, fmt.Errorf("cluster: not given, so this would start a new, empty cluster %s%s. Give --cluster: that name to restore it, "+
-			"or a new name for a new cluster", w.Cluster, holds)
+		return Intent{}, Unnamed(w.Cluster, st.Others)
 	}
 	return Intent{Goal: Create, Summary: "start a new, empty cluster " + w.Cluster + holds, Lost: labels(st.Members), LostIn: st.Epoch}, nil
+}
+
+// Unnamed refuses a new cluster with the default name in a store that holds others.
+func Unnamed(name string, others []string) error {
+	return fmt.Errorf("cluster: not given, so this would start a new, empty cluster %s; the store holds %s. Give --cluster: that name to restore it, "+
+		"or a new name for a new cluster", name, english.WordSeries(others, "and"))
 }
 
 // restore is for hosts without data, and a store that holds the cluster.
