@@ -3,10 +3,12 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -39,6 +41,8 @@ func hint(err error) string {
 	switch remedy := tlsRemedy(err); {
 	case remedy != "":
 		text += "\n" + remedy
+	case errors.Is(err, fs.ErrNotExist) && strings.Contains(text, "/tls/"+pki.NodeFile):
+		text += "\nThe agent writes that file when it starts. If it is a service, `sudo systemctl status quorate` says why it has not started."
 	case errors.Is(err, control.ErrRefused):
 		text += "\n(`quorate status` shows the cluster's state, and `quorate explain --agent HOST` a node's reasons)"
 	}

@@ -230,7 +230,7 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 		err = parsed.Run()
 	}
 	if parsed.Selected().Path() == "status" && errors.Is(err, fs.ErrPermission) { // of a certificate
-		return keptOut{err}
+		return keptOut{withSudoAdvice(err)}
 	}
 	return withSudoHint(err)
 }

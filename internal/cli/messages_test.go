@@ -27,10 +27,13 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 	if err := os.WriteFile(file, []byte("quota-backend-bytes: 1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	unissued := filepath.Join(t.TempDir(), "tls/node.pem")
 	for line, want := range map[string]struct {
 		code int
 		text string
 	}{
+		"status --agent 127.0.0.1:1 --cert-file " + unissued + " --key-file " + unissued: {2, "says why it has not started"},
+
 		"status --agent " + secure.Listener.Addr().String():        {3, "The agent uses TLS. Pass the cluster's --keys"},
 		"status --agent " + secure.URL:                             {3, "--trusted-ca-file"},
 		"status --agent https://" + relay.Listener.Addr().String(): {3, "does not use TLS"},

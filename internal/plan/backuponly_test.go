@@ -140,21 +140,22 @@ func askWithheld(o Observation) string {
 func withheldRows() map[string]row {
 	fragmented := and(etcd(func(e *cluster.EtcdState) { e.DBSize, e.DBInUse = 500<<20, 1<<20 }), func(o *Observation) { o.Settings.Care.DefragBelow = 0.5 })
 	return map[string]row{
-		"nothing":                 {ownersHouse(), ""},
-		"one does not hide more":  {ownersHouse(compactionDue, fragmented, down("c", time.Hour)), "would_defragment compaction_due replace_dead_voter"},
-		"only one agent tells":    {ownersHouse(compactionDue, ledByC), ""},
-		"a slow leader":           {ownersHouse(slow("a")), string(LeaderSlow)},
-		"a slow follower":         {ownersHouse(slow("a"), ledByC, silent("c")), ""},
-		"every disk is slow":      {ownersHouse(slow("a"), slow("b"), slow("c")), ""},
-		"a voter is only paused":  {ownersHouse(down("c", 3*time.Minute), says("c", func(r *cluster.Report) { r.Care.Paused = true }), func(o *Observation) { o.Settings.DeadAfter = 2 * time.Minute }), ""},
-		"a pause":                 {ownersHouse(compactionDue, paused), ""},
-		"too few agents confirm":  {ownersHouse(down("c", time.Hour), silent("b")), "replace_dead_voter"},
-		"it is not dead yet":      {ownersHouse(down("c", time.Second), silent("b")), ""},
-		"it would risk quorum":    {ownersHouse(down("b", time.Hour), down("c", time.Hour)), ""},
-		"etcd is down":            {ownersHouse(etcdStopped), "data_usable"},
-		"beside a leader":         {ownersHouse(etcdStopped, leads("b", voters("a", "b")...)), "data_usable"},
-		"its member was removed":  {ownersHouse(etcdStopped, leads("b", voters("b", "c")...)), ""},
-		"its data is not in view": {ownersHouse(etcdStopped, elsewhere), ""},
+		"nothing":                   {ownersHouse(), ""},
+		"one does not hide more":    {ownersHouse(compactionDue, fragmented, down("c", time.Hour)), "would_defragment compaction_due replace_dead_voter"},
+		"only one agent tells":      {ownersHouse(compactionDue, ledByC), ""},
+		"a slow leader":             {ownersHouse(slow("a")), string(LeaderSlow)},
+		"a slow follower":           {ownersHouse(slow("a"), ledByC, silent("c")), ""},
+		"it stands in, and is slow": {ownersHouse(slow("a"), ledByC, says("c", func(r *cluster.Report) { r.Blocked = "rejected" })), ""},
+		"every disk is slow":        {ownersHouse(slow("a"), slow("b"), slow("c")), ""},
+		"a voter is only paused":    {ownersHouse(down("c", 3*time.Minute), says("c", func(r *cluster.Report) { r.Care.Paused = true }), func(o *Observation) { o.Settings.DeadAfter = 2 * time.Minute }), ""},
+		"a pause":                   {ownersHouse(compactionDue, paused), ""},
+		"too few agents confirm":    {ownersHouse(down("c", time.Hour), silent("b")), "replace_dead_voter"},
+		"it is not dead yet":        {ownersHouse(down("c", time.Second), silent("b")), ""},
+		"it would risk quorum":      {ownersHouse(down("b", time.Hour), down("c", time.Hour)), ""},
+		"etcd is down":              {ownersHouse(etcdStopped), "data_usable"},
+		"beside a leader":           {ownersHouse(etcdStopped, leads("b", voters("a", "b")...)), "data_usable"},
+		"its member was removed":    {ownersHouse(etcdStopped, leads("b", voters("b", "c")...)), ""},
+		"its data is not in view":   {ownersHouse(etcdStopped, elsewhere), ""},
 	}
 }
 

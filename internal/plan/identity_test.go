@@ -9,7 +9,22 @@ import (
 )
 
 func identityTables() []table {
-	return []table{{foreignRows(), askCode}, {foreignDetailRows(), askDetail}, {kinRows(), askKin}, {screenedRows(), askScreened}}
+	return []table{{foreignRows(), askCode}, {foreignDetailRows(), askDetail}, {kinRows(), askKin}, {screenedRows(), askScreened}, {firstIdentityRows(), askFirstIdentity}}
+}
+
+func TestFirstIdentity(t *testing.T) { checkAs(t, firstIdentityRows(), askFirstIdentity) }
+
+func askFirstIdentity(o Observation) string { return FirstIdentity(o.Ledger.Charter.Value()) }
+
+func firstIdentityRows() map[string]row {
+	after := func(lineage string) Observation {
+		return see(ledger(func(l *Ledger) { l.Charter = cluster.Known(cluster.Charter{Epoch: 2, Lineage: lineage}) }))
+	}
+	return map[string]row{
+		"recorded":            {after("first"), "first"},
+		"never recorded":      {after(cluster.UnknownIdentity), ""},
+		"lost with the disks": {after(lostIdentity(7)), ""},
+	}
 }
 
 func TestForeignLedger(t *testing.T)     { checkAs(t, foreignRows(), askCode) }

@@ -229,7 +229,7 @@ func specification() []table {
 	out = append(out, table{outdoneRows(), askOutdone}, table{stuckRows(), askUnready}, table{authReadinessRows(), askUnready})
 	out = slices.Concat(out, deadlockTables(), otherDataTables(), marginTables(), blockingTables(), agreementTables(), paceTables())
 	out = append(out, table{doomRows(), askDoom}, table{goersRows(), askGone}, table{defragRows(), askDefrag}, table{ailmentRows(), askAilments}, table{listenRows(), askListen}, table{tornRows(), Torn}, table{partingRows(), askParting}, table{backupByRows(), BackupBy}, table{rollStaleRows(), askStale})
-	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks},
+	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks}, table{bereftRows(), askBereft},
 		table{successorRows(), askSuccessor}, table{misplacedRows(), askMisplaced}, table{nextPlacementRows(), askNextPlacement}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
 		table{obstacleRows(), RewindObstacle}, table{guardClaimRows(), askClaim}, table{guardExplainRows(), askExplain}, table{guardShutdownRows(), askShutdown})
 }

@@ -221,6 +221,14 @@ func TestSeeksBackup(t *testing.T) { checkAs(t, seeksRows(), askSeeks) }
 
 func askSeeks(o Observation) string { return fmt.Sprint(SeeksBackup(o)) }
 
+func TestBereft(t *testing.T) { checkAs(t, bereftRows(), askBereft) }
+
+func askBereft(o Observation) string { return fmt.Sprint(Bereft(o)) }
+
+func bereftRows() map[string]row {
+	return map[string]row{"a new machine": {fresh(), "true"}, "it can join": {fresh(leads("e", voters("e")...)), "false"}}
+}
+
 // seeksRows: who reads a whole backup, to know that it is good.
 func seeksRows() map[string]row {
 	sick := func(d time.Duration) opt {

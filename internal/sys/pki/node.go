@@ -34,6 +34,9 @@ type Node struct {
 // NodeDir is where a node keeps its certificates.
 func NodeDir(dataDir string) string { return filepath.Join(dataDir, "tls") }
 
+// NodeFile holds the certificate and key with which a node serves clients and agents.
+const NodeFile = "node.pem"
+
 // Files are for etcd's client port and the agent's port.
 func (n Node) Files() tlsfiles.Files { return n.files(mainCA) }
 
@@ -41,7 +44,7 @@ func (n Node) Files() tlsfiles.Files { return n.files(mainCA) }
 func (n Node) PeerFiles() tlsfiles.Files { return n.files(peerCA) }
 
 func (n Node) files(ca string) tlsfiles.Files {
-	pair := filepath.Join(n.Out, map[string]string{mainCA: "node.pem", peerCA: "peer.pem"}[ca])
+	pair := filepath.Join(n.Out, map[string]string{mainCA: NodeFile, peerCA: "peer.pem"}[ca])
 	return tlsfiles.Files{Cert: pair, Key: pair, CA: filepath.Join(n.Dir, ca+".crt"), ClientCertAuth: true}
 }
 
