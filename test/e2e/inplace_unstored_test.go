@@ -121,7 +121,9 @@ func TestInPlaceUnstoredWritesInWAL(t *testing.T) {
 	want := r.writeAtRandom(c, rand.New(rand.NewPCG(0, 0)))
 	o.stopEtcd(a)
 	must(t, os.WriteFile(filepath.Join(a.ownersDir(), "member/snap/db"), []byte("damaged"), 0o600))
-	a.restoreNewest("To keep")
+	if out := a.restoreNewest("To keep"); strings.Contains(out, "(index 1)") {
+		t.Errorf("want the WAL's last index in: %s", out)
+	}
 	o.startEtcd(a)
 	o.wantKeys(want)
 }

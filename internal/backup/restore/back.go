@@ -85,7 +85,7 @@ func (c *Job) planFrom(ctx context.Context, st *archive.Archive, site Site) (p, 
 		return p, stored, err
 	}
 	stored = c.storedEnd(ctx, st, c.from.ClusterID)
-	p.Base = cluster.Backup{Epoch: stored.Base.Epoch, Etcd: stored.Base.Etcd, ClusterID: c.from.ClusterID, Size: stored.Base.Size, At: stored.Base.At}
+	p.Base = cluster.Backup{Epoch: stored.Base.Epoch, Etcd: stored.Base.Etcd, ClusterID: c.from.ClusterID, Size: stored.Base.Size}
 	db, missing := os.Stat(datadir.ToBackendFileName(c.from.dir))
 	if _, _, damaged := etcd.Position(c.from.dir); missing == nil && damaged == nil {
 		p.Base.Size, p.Base.At = db.Size(), db.ModTime()
@@ -94,8 +94,9 @@ func (c *Job) planFrom(ctx context.Context, st *archive.Archive, site Site) (p, 
 	if continues, err := c.from.read(st, stored.Base.Epoch).CanAddTo(ctx, stored.Base, stored.End()); !continues {
 		return p, stored, cmp.Or(err, unreadable)
 	}
-	c.beneathWAL = stored
-	return p, stored, nil
+	wal, err := raftlog.ReadStopped(c.from.wal)
+	c.beneathWAL, p.Base.At = stored, wal.Written
+	return p, stored, err
 }
 
 // applyFrom makes a data directory with every write of From's WAL.
@@ -128,6 +129,7 @@ func (c *Job) stageFrom(ctx context.Context, st *archive.Archive, p replay.Plan,
 	if r.Index, r.Revision, err = etcd.Position(copied); err != nil {
 		return Result{}, err
 	}
+	r.Index = max(r.Index, c.from.Index) // a restore from the store has reset it
 	if last := wal.LastWrite(c.from.Index); last > 0 {
 		c.lastWrite = fmt.Sprint(wal.Mark(last))
 	}
