@@ -204,7 +204,7 @@ func TestInPlaceFromRefuses(t *testing.T) {
 	a.wantRefusal("etcd's current WAL", "restore", "--in-place", "--yes", "--from", a.ownersDir())
 	must(t, os.WriteFile(filepath.Join(old, "member/snap/db"), []byte("damaged"), 0o600))
 	a.wantRefusal(old+" holds no data", "restore", "--in-place", "--yes", "--from", old, "--store", t.TempDir()) // no stored state leads to its WAL
-	a.paste("ln -sfn $(readlink " + a.ownersDir() + "/member/wal) " + old + "/member/wal") // as 0.5.0 leaves it
+	a.paste("ln -sfn $(readlink " + a.ownersDir() + "/member/wal) " + old + "/member/wal")                       // as 0.5.0 leaves it
 	a.wantRefusal("etcd's current WAL", "restore", "--in-place", "--yes", "--from", old)
 	o.startEtcd(a)
 	o.servesAndIsBackedUp("k", "good")
