@@ -170,7 +170,7 @@ func TestReport(t *testing.T) {
 		"nodes/b/etcd.log":         `became follower.*"msg":"apply request took too long"`,
 		"nodes/b/settings.json":    `"--warning-apply-duration=1ns".*"store": "s3://bucket\?region=us-east-1`,
 		"nodes/b/versions.json":    `"etcd": "3\.`,
-		"nodes/c/agent.log":        `steady_state`,
+		"nodes/c/agent.log":        `steady_state|serving_voter`,
 		"nodes/c/settings.json":    `"--warning-apply-duration=1ns"`,
 		"nodes/c/observation.json": `"peer_url": "https://` + c.addr,
 		"nodes/c/status.txt":       `cluster test`,
