@@ -34,7 +34,7 @@ func TestSlowListingGetsMoreTime(t *testing.T) {
 		if all, err := s.ListAfter(t.Context(), "log/", "log/1"); err != nil || len(all) != 1 || all[0].Key != "log/2" || time.Since(began) != 100*time.Second {
 			t.Errorf("got %v, %v after %s; want log/2 after 100 s", all, err, time.Since(began))
 		}
-		s.back = marked{scan: 2 * longestListStall}
+		s = &Store{base: "c/", back: marked{scan: 2 * longestListStall}, slots: make(slots, maxRunning)}
 		if all, err := s.List(t.Context(), "log/"); !errors.Is(err, errListStalled) || all != nil {
 			t.Errorf("got %v, %v; want an error", all, err)
 		}
