@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 	"go.etcd.io/etcd/tests/v3/robustness/report"
@@ -63,14 +64,17 @@ func (h history) save(t *testing.T, log *zap.Logger) {
 const mostFailedPercent = 5
 
 // mustHaveServed limits the failed requests, of which the validators accept any number.
-func (h history) mustHaveServed(t *testing.T, took time.Duration, oldEtcd bool) {
+// A learner refuses the pinned clients, which have no other address, as fast as they ask.
+func (h history) mustHaveServed(t *testing.T, took time.Duration, oldEtcd bool, pinned map[int]bool) {
 	var requests, failed, events int
 	causes := map[string]int{}
 	for _, r := range h.reports {
 		events += r.WatchEventCount()
 		for _, op := range r.KeyValue {
 			cause := op.Output.(model.MaybeEtcdResponse).Error
-			if oldEtcd && strings.Contains(cause, "unknown method RangeStream") {
+			lacksMethod := oldEtcd && strings.Contains(cause, "unknown method RangeStream")
+			hasOnlyLearner := pinned[r.ClientID] && cause == rpctypes.ErrorDesc(rpctypes.ErrGRPCNotSupportedForLearner)
+			if lacksMethod || hasOnlyLearner {
 				continue
 			}
 			if requests++; cause != "" {

@@ -35,6 +35,7 @@ type load struct {
 	clients *client.ClientSet
 	own     *client.RecordingClient
 	watches *watches
+	pinned  map[int]bool // by client ID: it has the address of only one of the machines
 
 	stop    chan struct{}
 	cancel  context.CancelFunc
@@ -46,7 +47,7 @@ func startLoad(c *rig.Cluster, kind traffic.Traffic, endpoints []string, builtIn
 	traffic.RequestTimeout = requestTimeout
 	ids := identity.NewIDProvider()
 	ctx, cancel := context.WithCancel(c.T.Context())
-	l := &load{c: c, kind: kind, clients: client.NewSet(ids, time.Now()), watches: newWatches(c.T.Context(), builtIn), stop: make(chan struct{}), cancel: cancel}
+	l := &load{c: c, kind: kind, clients: client.NewSet(ids, time.Now()), watches: newWatches(c.T.Context(), builtIn), pinned: map[int]bool{}, stop: make(chan struct{}), cancel: cancel}
 	l.own = l.connect(endpoints...)
 	c.Await("a read of revision 1, which the model needs", func(ctx context.Context) error {
 		_, err := l.own.Get(ctx, "key")
@@ -64,6 +65,9 @@ func startLoad(c *rig.Cluster, kind traffic.Traffic, endpoints []string, builtIn
 	}
 	for _, group := range groups {
 		first, second, watcher := l.connect(group...), l.connect(group...), l.connect(group...)
+		if len(group) < len(endpoints) {
+			l.pinned[first.ID], l.pinned[second.ID], l.pinned[watcher.ID] = true, true, true
+		}
 		l.running.Go(func() { kind.RunKeyValueLoop(ctx, first, requests) })
 		l.running.Go(func() { kind.RunKeyValueLoop(ctx, second, requests) })
 		l.running.Go(func() { kind.RunWatchLoop(ctx, watcher, shortWatches) })
@@ -120,7 +124,7 @@ func (l *load) finish(oldEtcd bool) history {
 		m.PowerOff()
 	}
 	h := history{reports: l.clients.Reports(), persisted: persistedRequests(l.c), uniqueRevisions: l.kind.ExpectUniqueRevision()}
-	h.mustHaveServed(l.c.T, took, oldEtcd)
+	h.mustHaveServed(l.c.T, took, oldEtcd, l.pinned)
 	return h
 }
 
