@@ -1,13 +1,13 @@
 # Real clusters under faults; test/chaos/README.md describes them. Both targets need root.
 SEED  ?= $(DAY)001
 SEEDS ?= 50
-# Clusters that run at once. More than three starve each other on two cores.
-RIGS  ?= 3
+# Clusters that run at once. Three with five members each can starve each other on two cores.
+RIGS  ?= 2
 
 .PHONY: chaos
 
 sweep-chaos: test-deps ## two seeds of random faults, and the short scenes
-	CHAOS_SEED=1 CHAOS_SEEDS=2 $(TIMED) $(SWEEP) -parallel $(RIGS)
+	CHAOS_SEED=1 CHAOS_SEEDS=2 $(TIMED) $(SWEEP) -parallel 3
 
 chaos: test-deps ## SEEDS seeds of random faults, starting at SEED, which follows from the date
 	@echo 'chaos: $(SEEDS) seeds from SEED=$(SEED)'
